@@ -45,29 +45,18 @@ void remove_faults_and_expectations(model::Scenario& scenario) {
   scenario.checks_handover = true;
 }
 
-// Reports the settings of a lock for which the plan cannot be made in full.
+// Reports a semaphore that is too large for the plan. `written` is the file's "lock".
 void check_plan_limits(const model::LockSpec& lock, const model::Value& written,
                        model::Errors& errors) {
-  const auto origin = [&](const char* key) {
-    return written.find(key) != nullptr ? written.find(key)->origin : written.origin;
-  };
-
   // A run has two clients, and up to three for each permit: a holder, a waiter, and the rival that
   // follow_lead() adds. A protocol has the limit of a driver, so that both get the same test.
   constexpr int kMostPermits = (model::kMaxDriverClients - 2) / 3;
   if (lock.permits > kMostPermits) {
     errors.add(
-        origin("permits"),
+        written.find("permits")->origin,
         R"("permits" is {}, but holdfast test supports at most {}, because a run needs three )"
         "clients for each; test the same code with fewer permits",
         lock.permits, kMostPermits);
-  }
-
-  // The plan needs a tenth of the TTL in whole milliseconds.
-  constexpr Ms kShortestTtl(10);
-  if (lock.options.ttl < kShortestTtl) {
-    errors.add(origin("ttl"), R"("ttl" is {}, but holdfast test needs at least {}; raise it)",
-               model::duration_literal(lock.options.ttl), model::duration_literal(kShortestTtl));
   }
 }
 

@@ -39,7 +39,7 @@ class FullPlan(Project):
 
     def test_lock_beyond_a_limit_is_an_error(self):
         self.assertIn("at most 10", test(self, {"protocol": "semaphore-count-then-add", "permits": 11}, status=2))
-        self.assertIn("at least 10ms", test(self, {"protocol": "set-nx-px", "ttl": "9ms"}, status=2))
+        self.assertIn("from 10ms", test(self, {"protocol": "set-nx-px", "ttl": "9ms"}, status=2))
 
     def test_client_with_another_driver_does_not_reduce_the_plan(self):
         clients = staggered(2)
@@ -49,7 +49,7 @@ class FullPlan(Project):
 
 class LeakedPermits(Project):
     def semaphore(self, script, remove, permits, status):
-        protocol = {"holdfast-protocol": 1, "name": "semaphore",
+        protocol = {"holdfast-protocol": 1, "name": "semaphore", "claim": "deadline",
                     "acquire": [{"script": script, "args": ["$token", "$permits", "$lease_ms"], "expect": 1}],
                     "release": [{"send": [remove, "$key", "$token"]}]}
         return test(self, {"protocol": protocol, "permits": permits}, "--faults=crash", status=status)
