@@ -1,6 +1,7 @@
 // Renders index.html: one row for each scenario and one column for each world.
 #include <algorithm>
 #include <array>
+#include <climits>
 #include <filesystem>
 #include <map>
 #include <set>
@@ -24,7 +25,7 @@ Html page_links(const std::vector<ViolationRun>& runs) {
   for (const ViolationRun& run : runs) {
     if (run.html_path.empty()) continue;
     out += html(R"(<a href="{}" title="{}">{}</a> )",
-                file_name(std::filesystem::path(run.html_path).filename().string()),
+                file_name(std::filesystem::path(run.html_path).filename().string(), NAME_MAX),
                 run.explanation.sentence, run.is_trace ? "trace" : what_happened(run));
   }
   return out;
