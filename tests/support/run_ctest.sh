@@ -5,6 +5,7 @@
 # tests, and a summary. Live tests get three attempts, because a busy machine can make
 # them time out. A retry never hides a safety violation, a crash or a memory error.
 set -uo pipefail
+unset CI  # Holdfast behaves differently in CI. The tests of that set the variable themselves.
 build=$1 label=$2
 log=$build/ctest-${label//|/-}.log
 
