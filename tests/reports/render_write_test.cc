@@ -140,10 +140,12 @@ TEST(WriteReports, ForeignReportJsonDeletesNothing) {
   const TestFolder folder;
   const auto remaining = [&](const std::string& json) {
     std::ofstream(folder / "report.json") << json;
-    std::ofstream(folder / "x-seed-1.html") << "x";
-    std::ofstream(folder / "notes.html") << "x";
+    for (const char* page : {"x-seed-1.html", "notes.html"}) {
+      std::ofstream(folder / page) << R"(<meta name="generator" content="Holdfast">)";
+    }
     Report report;
-    EXPECT_EQ(write_reports(report, folder.path()), std::nullopt);
+    const bool is_foreign = json.find("holdfast_report") == json.npos;
+    EXPECT_EQ(write_reports(report, folder.path()).has_value(), is_foreign);
     return files_in(folder.path()).size();
   };
   constexpr std::size_t kAll = 6;
