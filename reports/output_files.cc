@@ -89,8 +89,9 @@ bool is_report(const fs::path& path) {
   // The other markers could also be in a file of the user, so each counts only in its own place.
   const std::string name = path.filename();
   if (path.parent_path().extension() == ".evidence") return head.starts_with(kEvidenceMarker);
-  if (name == "report.md")
+  if (name == "report.md") {
     return head.starts_with("# Holdfast report\n") || head.starts_with("# Holdfast test\n");
+  }
   if (name == "annotations.txt") return head.starts_with("::error file=");
   if (name == "sweep.csv") return has(",runs,simulated_s,");
   if (name.ends_with(".trace.json")) return head.starts_with(R"({"traceEvents":[)");

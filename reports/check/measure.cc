@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <span>
 #include <tuple>
 #include <utility>
@@ -40,27 +41,45 @@ std::span<const Interval> periods_touching(const Periods& periods, Interval time
   return {first, std::ranges::upper_bound(first, periods.end(), time.end, {}, &Interval::begin)};
 }
 
-// Returns the periods in which a fault was in progress. A fault with a duration lasts until its
-// end, and a server's crash until its restart. Of the faults that never end, only those that hold
-// up messages count. A lock has to get over the others, such as a crashed holder or a dead master.
-Periods fault_periods(const CheckContext& context) {
-  using history::Symptom;
-  if (context.timeline.faults.empty()) return {};
+// The time in which one fault was in progress.
+struct FaultPeriod {
+  Interval time;
+  bool hits_client = false;
+  std::int64_t number = 0;  // 0 for a delay, or a server that was down.
+};
 
-  std::vector<Interval> faults;
+// Lists the faults. One with a duration lasts until the messages that it held up have arrived, and
+// a server's crash until its restart. Of the faults that never end, only those that hold up
+// messages count. A lock has to get over the others, such as a crashed holder or a dead master.
+std::vector<FaultPeriod> list_fault_periods(const CheckContext& context) {
+  using history::Symptom;
+  std::vector<FaultPeriod> faults;
+  const auto add = [&](const Event& fired, Nanos end) {
+    faults.push_back({{fired.at, end}, fired.actor != 0, fired.fault_number()});
+  };
+
   std::map<std::tuple<std::int64_t, ActorId, NodeId>, const Event*> running;
   std::map<NodeId, Nanos> down_since;
+  std::multimap<std::pair<ActorId, NodeId>, std::size_t> delays;  // Positions in `faults`.
   for (const Event& event : context.history.events) {
     if (event.is(Kind::fault_fired)) {
       running[{event.fault_number(), event.actor, event.node}] = &event;
     } else if (event.is(Kind::fault_ended)) {
       const auto fired = running.extract({event.fault_number(), event.actor, event.node});
-      if (fired) faults.push_back({fired.mapped()->at, event.at});
+      if (fired) add(*fired.mapped(), event.at + event.drain_time());
+    } else if (event.is(Kind::node_impaired) && event.delay() > 0) {
+      // Unlike its fault, an impairment ends only when the last delayed message has arrived.
+      if (event.impaired()) {
+        delays.emplace(std::pair(event.actor, event.node), faults.size());
+        faults.push_back({{event.at, context.timeline.end}, event.actor != 0});
+      } else if (const auto delay = delays.extract({event.actor, event.node})) {
+        faults[delay.mapped()].time.end = event.at;
+      }
     } else if (event.is(Kind::node_crashed)) {
       down_since.try_emplace(event.node, event.at);
     } else if (event.is(Kind::node_started)) {
       const auto crash = down_since.extract(event.node);
-      if (crash) faults.push_back({crash.mapped(), event.at});
+      if (crash) faults.push_back({{crash.mapped(), event.at}});
     }
   }
 
@@ -68,9 +87,78 @@ Periods fault_periods(const CheckContext& context) {
     const Symptom symptom = fired->symptom();
     const bool holds_up_messages = symptom == Symptom::paused || symptom == Symptom::partitioned ||
                                    symptom == Symptom::slow_replies;
-    if (holds_up_messages) faults.push_back({fired->at, context.timeline.end});
+    if (holds_up_messages) add(*fired, context.timeline.end);
   }
-  return covered_periods(faults);
+  return faults;
+}
+
+// Knows when a caller could only wait for the end of a fault. That is not so for a fault of the
+// servers during which a replica took over, unless it has also cut the caller off from that
+// replica.
+class Hindrances {
+ public:
+  explicit Hindrances(const CheckContext& context) : setup_(context.history.setup) {
+    if (context.timeline.faults.empty()) return;
+    faults_ = list_fault_periods(context);
+    for (const Event& event : context.history.events) {
+      if (event.is(Kind::node_promoted)) promotions_.push_back(&event);
+      if (event.is(Kind::hosts_separated) && event.actor != 0) {
+        cuts_[setup_.process_of(event.actor)].emplace(event.fault_number(), event.node);
+      }
+    }
+  }
+
+  const Periods& of(ActorId caller) {
+    // All processes that no split has hit share the entry 0.
+    const ActorId process =
+        cuts_.contains(setup_.process_of(caller)) ? setup_.process_of(caller) : 0;
+    if (periods_.contains(process)) return periods_[process];
+
+    std::vector<Interval> times;
+    for (const FaultPeriod& fault : faults_) {
+      const auto gets_around = [&](const Event* promotion) {
+        return fault.time.begin <= promotion->at && promotion->at <= fault.time.end &&
+               !cuts_[process].contains({fault.number, promotion->node});
+      };
+      if (fault.hits_client || std::ranges::none_of(promotions_, gets_around)) {
+        times.push_back(fault.time);
+      }
+    }
+    return periods_[process] = covered_periods(times);
+  }
+
+ private:
+  const history::Setup& setup_;
+  std::vector<FaultPeriod> faults_;
+  std::vector<const Event*> promotions_;
+  // For each process, the numbers of the splits, with each node from which they cut it off.
+  std::map<ActorId, std::set<std::pair<std::int64_t, NodeId>>> cuts_;
+  std::map<ActorId, Periods> periods_;
+};
+
+// Returns true if another caller has got the lock between the grant of an access and that access.
+bool is_superseded(const CheckContext& context, const Event& access) {
+  const Grant& grant = context.grant(context.timeline.find(access.actor, access.grant));
+  if (!grant.acquired) return true;
+  const auto& grants = context.timeline.of_lock[grant.lock].acquired;
+  const auto returned = [&](GrantIndex one) { return context.grant(one).returned.at; };
+  const auto first = std::ranges::upper_bound(grants, grant.granted.at, {}, returned);
+  const auto last = std::ranges::upper_bound(first, grants.end(), access.at, {}, returned);
+  return std::any_of(first, last, [&](GrantIndex other) { return other != grant.index; });
+}
+
+// Returns the grants whose fencing token was too low from the start, so that the resources accepted
+// none of their accesses.
+std::set<GrantId> list_rejected_grants(const CheckContext& context) {
+  std::set<GrantId> rejected;
+  for (const EventIndex index : context.timeline.accesses) {
+    const Event& access = context.event(index);
+    if (!access.is_accepted() && !is_superseded(context, access)) rejected.insert(access.grant);
+  }
+  for (const EventIndex access : context.timeline.accesses) {
+    if (context.event(access).is_accepted()) rejected.erase(context.event(access).grant);
+  }
+  return rejected;
 }
 
 // The time in which one caller wants one lock.
@@ -81,17 +169,20 @@ struct Demand {
 };
 
 // Returns a demand for each acquire call, ordered like Timeline::calls. A caller that soon repeats
-// a failed call wants the lock in between, too.
-std::vector<Demand> list_demands(const CheckContext& context) {
+// a failed call wants the lock in between, too. A rejected grant is a failed call that lasts for
+// its whole job.
+std::vector<Demand> list_demands(const CheckContext& context, const std::set<GrantId>& rejected) {
   std::vector<Demand> demands;
   const Grant* previous = nullptr;
   for (const GrantIndex index : context.timeline.calls) {
     const Grant& call = context.grant(index);
     if (!call.called.happened()) continue;
-    const Interval time{call.called.at, call.time_of(call.returned, context.timeline.end)};
+    Interval time{call.called.at, call.time_of(call.returned, context.timeline.end)};
+    if (rejected.contains(call.id)) time.end = std::max(time.end, call.section.end);
 
     const Nanos pause = longest_pause_of_waiter(call.setup->ttl, call.setup->poll) + kTransit;
-    const bool is_retry = previous != nullptr && !previous->acquired &&
+    const bool is_retry = previous != nullptr &&
+                          (!previous->acquired || rejected.contains(previous->id)) &&
                           previous->same_owner(call) && previous->lock == call.lock &&
                           time.begin - demands.back().time.end <= pause;
     if (is_retry) {
@@ -108,18 +199,22 @@ std::vector<Demand> list_demands(const CheckContext& context) {
 class UnusedTime {
  public:
   explicit UnusedTime(const CheckContext& context)
-      : context_(context), faults_(fault_periods(context)), demands_(list_demands(context)) {
+      : context_(context),
+        hindrances_(context),
+        rejected_(list_rejected_grants(context)),
+        demands_(list_demands(context, rejected_)) {
     std::vector<Interval> sections;
     for (std::size_t lock = 0; lock < context.timeline.of_lock.size(); ++lock) {
       sections.clear();
       for (const GrantIndex index : context.timeline.of_lock[lock].acquired) {
-        sections.push_back(context.grant(index).section);
+        const Grant& grant = context.grant(index);
+        if (!rejected_.contains(grant.id)) sections.push_back(grant.section);
       }
       held_.push_back(covered_periods(sections, context.history.setup.locks[lock].permits));
     }
   }
 
-  void measure(Measurement& longest) const {
+  void measure(Measurement& longest) {
     for (const Demand& demand : demands_) {
       const bool is_in_group = context_.lock(demand.lock).group != 0;
       const Periods of_group = is_in_group ? held_in_group(demand) : Periods();
@@ -156,10 +251,10 @@ class UnusedTime {
   }
 
   // Keeps the time `free` of a demand if it is the longest so far.
-  void consider(const Demand& demand, Interval free, Measurement& longest) const {
+  void consider(const Demand& demand, Interval free, Measurement& longest) {
     if (free.empty()) return;
     Nanos length = free.length();
-    for (const Interval& fault : periods_touching(faults_, free)) {
+    for (const Interval& fault : periods_touching(hindrances_.of(demand.caller), free)) {
       length -= intersection(fault, free).length();
     }
 
@@ -176,7 +271,8 @@ class UnusedTime {
   }
 
   const CheckContext& context_;
-  const Periods faults_;
+  Hindrances hindrances_;
+  const std::set<GrantId> rejected_;
   const std::vector<Demand> demands_;
   std::vector<Periods> held_;  // For each lock, when all of its permits were in use.
 };

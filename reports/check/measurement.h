@@ -26,9 +26,10 @@ struct Measurement {
   bool two_holders = false;  // For a semaphore: more holders than permits.
   DataState data = DataState::not_tested;
 
-  // The longest time for which a caller wanted a lock that nobody held, without the time in which a
-  // fault was in progress. It is kForEver if that time exceeded longest_stall(), and nobody got the
-  // lock again before the run ended.
+  // The longest time for which a caller wanted a lock under which nobody could do a job: nobody
+  // held it, or the resource rejected all accesses of its holder. Time in which a fault was in
+  // progress does not count, unless a failover got around that fault. The value is kForEver if it
+  // exceeded longest_stall(), and nobody got the lock again before the run ended.
   history::Nanos unused = 0;
   history::Nanos unused_from = 0;  // When that time began.
   history::ActorId waiter = 0;     // The caller. 0 if `unused` is 0.

@@ -20,8 +20,7 @@ LOCKS_PER_TABLE = 4
 
 def test_locks(program, out):
     """Returns the entries of findings.json. Several of these libraries have a bug, so the test may fail."""
-    # Runs with more faults do not enter a table.
-    command = [program, "test", HERE / "locks", "--max-faults=1", "--out", out, "--save-in", out]
+    command = [program, "test", HERE / "locks", "--row=all", "--set=work=1s", "--out", out, "--save-in", out]
     status = subprocess.run(command).returncode
     if status not in (0, 1):
         sys.exit(status)
@@ -33,10 +32,10 @@ def cell(row):
         return "-"
     if not row["tested"]:
         return "not tested"
-    words = ["**two holders**"] if row["two_holders"] else []
-    if row["data"] != "safe":
-        words.append(row["data"])
-    return ", ".join([*words, "for ever" if row["unused"] is None else f"{row['unused']:g} s"])
+    words = []
+    if not row["one_holder"]:
+        words = [f"up to {row['tolerance']:g} s" if row["tolerance"] else "**two holders**"]
+    return "; ".join([*words, "for ever" if row["unused"] is None else f"{row['unused']:g} s"])
 
 
 def table(searches):

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "sim/core/random.h"
 #include "sim/core/sim_time.h"
 
 namespace holdfast::sim {
@@ -36,5 +37,21 @@ inline constexpr Backoff kDataBackoff{std::chrono::milliseconds(207), 1};
 // Earlier kernels repeat it after 1, 3, 7 and 15 s.
 inline constexpr Backoff kHandshakeBackoff{std::chrono::seconds(1), 4};
 inline constexpr Backoff kOlderHandshakeBackoff{std::chrono::seconds(1), 0};
+
+struct TcpTimers {
+  Backoff data = kDataBackoff, handshake = kHandshakeBackoff;
+};
+
+// Returns the timers of a run. Half of the seeds have the timeout of Linux on a fast network. The
+// others have up to twice that, which covers every delay up to the length of a partition.
+inline TcpTimers tcp_timers_of(std::uint64_t seed) {
+  Random random(seed, Purpose::latency, ~std::uint64_t{0});
+  const Duration spread = kShortestRetransmissionTimeout / (random.below(2) == 0 ? 20 : 1);
+  TcpTimers timers;
+  timers.data.timeout = kShortestRetransmissionTimeout +
+                        Duration(random.below(static_cast<std::uint64_t>(spread.count())));
+  if (random.below(2) != 0) timers.handshake = kOlderHandshakeBackoff;
+  return timers;
+}
 
 }  // namespace holdfast::sim

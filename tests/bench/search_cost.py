@@ -1,7 +1,7 @@
 """Measures the CPU time and the peak memory of `holdfast test`, with all its processes.
 
 With a second program, also measures that one, and exits with 1 if a ratio misses its goal. The
-goals are for a comparison with 0.6.0. Both programs need the packages of their drivers/install.sh.
+goals are for a comparison with 0.7.0. Both programs need the packages of their drivers/install.sh.
 """
 
 import argparse
@@ -34,9 +34,9 @@ class Case:
 
 CASES = [
     Case("python-red", "python", 1.1, is_complete=False),  # No later, but for the noise of one measurement.
-    Case("python", "python", 1.3,
+    Case("python", "python", 1.15,
          (r"return self\.client\.get.*", f"return self.client.eval({RELEASE}, 1, self.key, self.token) == 1")),
-    Case("node", "node", 1.3,
+    Case("node", "node", 1.15,
          (r"if \(\(await this\.redis\.get.*\n.*", f"return (await this.redis.eval({RELEASE}, 1, this.key, this.token)) === 1;")),
     Case("go", "go", None,
          (r"if owner, err(.*\n){3}.*", f"return lock.client.Eval(ctx, {RELEASE}, []string{{lock.key}}, lock.token).Bool()")),
@@ -79,11 +79,9 @@ def measure(program, case):
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         write_lock(program, case, folder)
-        can_stop = b"--keep-going" in subprocess.check_output([program, "test", "--help"])
-        options = ["--keep-going"] if case.is_complete and can_stop else []
         log, start = folder / "output.txt", time.monotonic()
         with open(log, "w") as output:
-            child = subprocess.Popen([program, "test", "--jobs=1", *options], cwd=folder, stdout=output,
+            child = subprocess.Popen([program, "test", "--jobs=1"], cwd=folder, stdout=output,
                                      stderr=subprocess.STDOUT)
 
         seconds = peak = until_bug = 0

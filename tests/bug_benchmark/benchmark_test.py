@@ -151,7 +151,7 @@ class RealProgram(unittest.TestCase):
 
         first = search("bare-del")
         self.assertEqual([str(one) for one in first.findings], ["bug deleted-by-non-owner in release"])
-        self.assertEqual(first.findings[0].first_run, 9)  # The first work beyond the TTL.
+        self.assertEqual(first.findings[0].first_run, 8)  # The first work beyond the TTL.
         self.assertEqual(search("set-nx-px").findings, [])
         with mock.patch("program.timed", side_effect=AssertionError):
             self.assertEqual(search("bare-del"), first)
@@ -163,16 +163,16 @@ class RealProgram(unittest.TestCase):
             return file
 
         fenced = lock_file("fenced", True)
-        table = self.program.search(fenced, None).table
+        result = self.program.search(fenced, None)
         written, recorded = lock_file("written", False), lock_file("recorded", False)
-        write_baseline(written, table)
+        write_baseline(written, result)
         subprocess.run([HOLDFAST, "test", fenced, "--update", "--out", self.folder / "out"], check=True,
                        stdout=subprocess.DEVNULL)
         shutil.copy(baseline_of(fenced), baseline_of(recorded))
 
-        self.assertIn("GC pause", self.program.search(written, None).worse_rows)
+        self.assertIn("pause", self.program.search(written, None).worse_rows)
         self.assertEqual(self.program.search(written, None).worse_rows, self.program.search(recorded, None).worse_rows)
-        write_baseline(fenced, table)
+        write_baseline(fenced, result)
         self.assertEqual({row["change"] for row in self.program.search(fenced, None).table}, {"none"})
 
     def test_cpu_limit_ends_a_search_and_keeps_its_findings(self):

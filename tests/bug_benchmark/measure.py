@@ -59,7 +59,7 @@ def run_searches(program, entry, row):
         return result
 
     fixed = search(entry.fixed)
-    broken = search(entry.broken, baseline=fixed.table if fixed.is_complete else [])
+    broken = search(entry.broken, baseline=fixed)
     row.cpu_seconds = [broken.cpu_seconds, fixed.cpu_seconds]
     row.search = score_search(entry, broken, fixed)
 

@@ -47,6 +47,7 @@ class Result:
     folder: pathlib.Path  # Has the reports and output.txt.
     is_complete: bool = True  # False if a run of a search was too long, or CPU_LIMIT ended the search.
     table: list = dataclasses.field(default_factory=list)  # Of a complete search, as in findings.json.
+    work: float = None  # The job of that table, in seconds.
     # Only for a scenario: how many runs had all facts, and whether a client got the lock.
     runs_with_facts: int = 0
     has_grant: bool = False
@@ -90,7 +91,7 @@ class Program:
         findings = [Finding(part["label"], part["cause"], part["call"], one["first_run"], part is not one, part["property"])
                     for one in search["findings"] for part in [one, *one["also"]] if part["label"] != "design limit"]
         is_complete = search["complete"] and not search["interrupted"] and search["runs"] >= (runs or 0)
-        return Result(findings, seconds, folder, is_complete, search["table"])
+        return Result(findings, seconds, folder, is_complete, search["table"], search["work"])
 
     def run(self, file, facts, world, identity, environment):
         """Returns the result of `holdfast run` with `facts` as the required facts."""
@@ -138,25 +139,30 @@ def baseline_of(lock_file):
     return lock_file.with_suffix(".baseline.json")
 
 
-def write_baseline(lock_file, table):
+def write_baseline(lock_file, result):
     """Records the table of a Result as the lock file's baseline.
 
     `holdfast test --update` cannot do that here. Many fixed versions have another bug, which a user
     would accept first, and a second test of each would make the benchmark half as long again.
     """
-    def cells(row):
-        unused = "for ever" if row["unused"] is None else f"{round(row['unused'] * 1000)}ms"
-        return {"two_holders": row["two_holders"], "data": row["data"], "unused": unused}
+    def duration(seconds):
+        return "for ever" if seconds is None else f"{round(seconds * 1000)}ms"
 
-    rows = {row["row"]: cells(row) for row in table if row["tested"]}
+    def cells(row):
+        holders = {"one_holder": row["one_holder"]}
+        if row["tolerance"] is not None:
+            holders["tried" if row["one_holder"] else "one_holder"] = duration(row["tolerance"])
+        return holders | {"data": row["data"], "unused": duration(row["unused"])}
+
+    rows = {row["row"]: cells(row) for row in result.table if row["tested"] and result.is_complete}
     if not rows:  # The search was incomplete.
         baseline_of(lock_file).unlink(missing_ok=True)
         return
 
     # The settings and the versions only explain a change, but the file must have some.
-    ttl = json.loads(lock_file.read_text())["lock"]["ttl"]
-    baseline = {"holdfast_baseline": 1, "ttl": ttl, "rows": rows, "settings": {"lock.ttl": ttl},
-                "versions": {"library": "the fixed one"}}
+    lock = json.loads(lock_file.read_text())["lock"]
+    baseline = {"holdfast_baseline": 2, "work": duration(result.work), "retry": lock.get("retry", "200ms"), "rows": rows,
+                "settings": {"lock.ttl": lock["ttl"]}, "versions": {"library": "the fixed one"}}
     baseline_of(lock_file).write_text(json.dumps(baseline))
 
 

@@ -16,17 +16,13 @@ std::string at(const SourceFile& file, std::size_t line, std::string_view what) 
 // The layers of scenarios/src, lowest first. A folder may include itself and lower layers, but not
 // its neighbours in the same layer.
 const std::vector<std::vector<std::string_view>> kProgramLayers = {
-    {"model/", "util/"},
-    {"clients/", "faults/", "traffic/"},
-    {"clients/external/"},
-    {"worlds/common/"},
-    {"worlds/simulated/"},
-    {"worlds/live/"},
-    {"engine/"},
-    {"analysis/"},
-    {"analysis/live/"},
-    {"sweep/", "search/"},
-    {"cli/"}};
+    {"model/", "util/"},   {"clients/", "faults/", "traffic/"},
+    {"clients/external/"}, {"worlds/common/"},
+    {"worlds/simulated/"}, {"worlds/live/"},
+    {"engine/"},           {"analysis/"},
+    {"analysis/live/"},    {"sweep/", "search/"},
+    {"suite/measure/"},    {"suite/"},
+    {"suite/render/"},     {"cli/"}};
 
 struct Place {
   std::size_t layer = 0;

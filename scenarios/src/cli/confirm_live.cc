@@ -13,7 +13,8 @@
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/files/trust.h"
 #include "scenarios/src/model/read/parse.h"
-#include "scenarios/src/search/baseline.h"
+#include "scenarios/src/suite/baseline.h"
+#include "scenarios/src/suite/evidence.h"
 
 namespace holdfast::cli {
 namespace {
@@ -82,7 +83,7 @@ bool confirm_finding(search::ExplainedExample& example) {
 
 // Measures the evidence on real Redis and records the result. Returns false if the environment
 // failed.
-bool confirm_evidence(search::Evidence& evidence, Duration ttl) {
+bool confirm_evidence(suite::CellEvidence& evidence, Duration retry) {
   warn_if_slow(evidence.name, evidence.run.history);
   const LiveAttempt live = attempt_live(evidence.text, evidence.file, {}, 1);
   evidence.live = live.obstacle;
@@ -90,13 +91,13 @@ bool confirm_evidence(search::Evidence& evidence, Duration ttl) {
 
   check::Checker checker;
   const check::CheckResult& checked = checker.check(live.history, {});
-  const check::Measurement real = search::rounded(checked.measured, ttl);
+  const check::Measurement& real = checked.measured;
   const check::Measurement& simulated = evidence.run.check_result.measured;
   const auto exceeds = [&](const check::Measurement& one, const check::Measurement& other) {
-    return std::ranges::any_of(evidence.columns, [&](search::Column column) {
-      return column == search::Column::unused
-                 ? search::is_unused_longer(one.unused, ttl, other.unused, ttl)
-                 : harm_in(column, one) > harm_in(column, other);
+    return std::ranges::any_of(evidence.columns, [&](suite::Column column) {
+      if (column == suite::Column::holders) return one.two_holders && !other.two_holders;
+      if (column == suite::Column::data) return one.data > other.data;
+      return suite::is_unused_longer(Duration(one.unused), Duration(other.unused), retry);
     });
   };
 
@@ -109,14 +110,14 @@ bool confirm_evidence(search::Evidence& evidence, Duration ttl) {
   const bool has_missed =
       !live.result.vacuous_reason.empty() && evidence.run.check_result.vacuous_reason.empty();
   evidence.live =
-      has_missed ? "not tested: " + live.result.vacuous_reason : outcome + search::harm_text(real);
+      has_missed ? "not tested: " + live.result.vacuous_reason : outcome + suite::harm_text(real);
   evidence.run.on_real_redis = evidence.live;
   return true;
 }
 
 }  // namespace
 
-bool confirm_live(search::Exploration& done, std::optional<unsigned> jobs, Progress& status) {
+bool confirm_live(suite::Exploration& done, std::optional<unsigned> jobs, Progress& status) {
   std::atomic<bool> has_worked = true;
   for (search::ExplainedExample& example : done.findings) {
     if (interrupted) break;
@@ -125,14 +126,14 @@ bool confirm_live(search::Exploration& done, std::optional<unsigned> jobs, Progr
   }
   if (!done.table) return has_worked;
 
-  std::vector<search::Evidence*> all;
-  for (search::TableRow& row : done.table->rows) {
-    for (search::Evidence& evidence : row.evidence) all.push_back(&evidence);
+  std::vector<suite::CellEvidence*> all;
+  for (suite::TableRow& row : done.table->rows) {
+    for (suite::CellEvidence& evidence : row.evidence) all.push_back(&evidence);
   }
   engine::for_each_index(all.size(), jobs.value_or(kLiveJobs), [&](std::size_t i) {
     if (interrupted) return;
     status.show([&] { return fmt::format("on real Redis: run {} of {}", i + 1, all.size()); });
-    if (!confirm_evidence(*all[i], done.table->ttl)) has_worked = false;
+    if (!confirm_evidence(*all[i], done.table->retry)) has_worked = false;
   });
   return has_worked;
 }

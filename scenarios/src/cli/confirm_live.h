@@ -2,13 +2,13 @@
 #pragma once
 
 #include "scenarios/src/cli/print.h"
-#include "scenarios/src/search/summary.h"
+#include "scenarios/src/suite/render/summary.h"
 
 namespace holdfast::cli {
 
 // Repeats each finding and each piece of the table's evidence, and sets its `live` to the result.
 // Makes `jobs` runs at once, by default kLiveJobs. Returns false if the environment failed. Returns
 // early after Ctrl-C.
-bool confirm_live(search::Exploration& done, std::optional<unsigned> jobs, Progress& status);
+bool confirm_live(suite::Exploration& done, std::optional<unsigned> jobs, Progress& status);
 
 }  // namespace holdfast::cli

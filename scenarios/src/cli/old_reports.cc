@@ -56,8 +56,9 @@ FolderReservation::~FolderReservation() {
 void remove_old_reports(std::string_view command, const std::string& out) {
   const std::vector<fs::path> files = summaries_of(command);
   if (report::check_no_links(out, files.front().parent_path())) return;
-  if (std::ranges::none_of(files, [&](const fs::path& one) { return is_report(out / one); }))
+  if (std::ranges::none_of(files, [&](const fs::path& one) { return is_report(out / one); })) {
     return;
+  }
 
   if (command == "run") return report::remove_reports(out);
   for (const fs::path& file : files) report::remove_report(out / file);

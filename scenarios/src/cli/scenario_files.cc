@@ -144,8 +144,9 @@ Arguments files_with_baselines(const std::string& folder) {
   for (; !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
     const fs::path& path = it->path();
     const std::string name = path.filename();
-    if (name.starts_with('.') || name == "node_modules" || is_foreign_folder(path))
+    if (name.starts_with('.') || name == "node_modules" || is_foreign_folder(path)) {
       it.disable_recursion_pending();
+    }
     if (!model::is_baseline(path)) continue;
 
     files.push_back(model::lock_file_beside(path, model::kBaselineSuffix));
@@ -194,8 +195,9 @@ ProjectFiles project_files(const std::string& path) {
   ProjectFiles found;
   const bool is_folder = fs::is_directory(path);
   std::set<std::string> files;
-  for (const auto& file : is_folder ? model::catalogue_files(path) : scenario_files({path}))
+  for (const auto& file : is_folder ? model::catalogue_files(path) : scenario_files({path})) {
     files.insert(file);
+  }
   for (const auto& file : files_with_baselines(path)) files.insert(file);
 
   for (const fs::path file : files) {

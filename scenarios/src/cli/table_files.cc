@@ -10,7 +10,8 @@
 #include "scenarios/src/model/files/catalogue_files.h"
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/model/json/overrides.h"
-#include "scenarios/src/search/table_text.h"
+#include "scenarios/src/model/text/duration.h"
+#include "scenarios/src/suite/render/table_page.h"
 
 namespace holdfast::cli {
 namespace {
@@ -41,9 +42,9 @@ void reject_orphan_beside(const std::string& path) {
 
 }  // namespace
 
-std::optional<search::Baseline> read_baseline(const search::Subject& subject,
-                                              bool will_be_replaced) {
-  const std::string path = baseline_path(subject);
+std::optional<suite::Baseline> read_baseline(const search::Subject& subject,
+                                             bool will_be_replaced) {
+  const std::string path = suite::baseline_path(subject);
   if (std::error_code missing; !exists(fs::symlink_status(path, missing))) {
     if (!will_be_replaced && !subject.scenario.application) reject_orphan_beside(path);
     return std::nullopt;
@@ -54,24 +55,27 @@ std::optional<search::Baseline> read_baseline(const search::Subject& subject,
 
   const auto text = model::is_file(path) ? model::read_text_file(path) : std::nullopt;
   if (!text) bad_input(path + ": this baseline cannot be read; restore or delete it");
-  auto parsed = search::parse_baseline(*text, path);
-  if (auto* baseline = std::get_if<search::Baseline>(&parsed)) return std::move(*baseline);
+  auto parsed = suite::parse_baseline(*text, path);
+  if (auto* baseline = std::get_if<suite::Baseline>(&parsed)) return std::move(*baseline);
+  if (!text->empty() && !model::is_baseline(path)) {
+    bad_input(path + ": Holdfast did not write this file; move it, or rename the lock file");
+  }
   if (will_be_replaced) return std::nullopt;
   print_all({std::get<model::ParseError>(parsed)});
   throw Exit{kBadInput};
 }
 
 std::optional<std::string> update_baseline(const search::Subject& subject,
-                                           const search::Exploration& done) {
+                                           const suite::Exploration& done) {
   if (subject.scenario.application) return std::nullopt;
-  const std::string path = baseline_path(subject);
+  const std::string path = suite::baseline_path(subject);
   if (interrupted || !done.table || !done.has_passed()) {
-    const bool has_failing_finding =
-        std::ranges::any_of(done.findings, &search::ExplainedExample::fails);
-    print_escaped_line(fmt::format("Did not record {}: {}.", path,
-                                   has_failing_finding
-                                       ? R"(fix each finding first, or list it in "accept")"
-                                       : "the test is incomplete"));
+    const char* reason = "the test is incomplete";
+    if (done.misses_requirement()) reason = "the lock must first meet the file's requirements";
+    if (std::ranges::any_of(done.findings, &search::ExplainedExample::fails)) {
+      reason = R"(fix each finding first, or list it in "accept")";
+    }
+    print_escaped_line(fmt::format("Did not record {}: {}.", path, reason));
     return std::nullopt;
   }
 
@@ -80,11 +84,21 @@ std::optional<std::string> update_baseline(const search::Subject& subject,
   return problem;
 }
 
-void name_evidence(const std::string& out, const search::Subject& subject, search::Table& table) {
+void name_evidence(const std::string& out, const search::Subject& subject, suite::Table& table) {
   const model::DriverSpec* const driver = subject.scenario.lock.driver();
   const bool runs_own_code = driver != nullptr && !driver->folder.empty();
-  for (search::TableRow& row : table.rows) {
-    for (search::Evidence& one : row.evidence) {
+
+  // A job that was assumed can depend on the other files of the command.
+  auto settings = subject.scenario.overrides;
+  if (table.job.source == suite::Job::Source::assumed) {
+    settings["/work"] = '"' + model::duration_literal(table.job.length) + '"';
+  }
+
+  for (suite::TableRow& row : table.rows) {
+    row.replay =
+        fmt::format("{} test {} --row {}{}", program_name, path_word(subject.scenario.file),
+                    model::shell_word(row.name()), model::as_options(settings));
+    for (suite::CellEvidence& one : row.evidence) {
       one.file = out / evidence_folder(subject.output_name) / (one.name + ".json");
       const std::uint64_t seed = one.run.seed;
       one.run.reproduce =
@@ -96,18 +110,18 @@ void name_evidence(const std::string& out, const search::Subject& subject, searc
   }
 }
 
-std::optional<std::string> write_evidence(const std::string& out, const search::Exploration& done) {
+std::optional<std::string> write_evidence(const std::string& out, const suite::Exploration& done) {
   if (!done.table) return std::nullopt;
   const fs::path folder = evidence_folder(done.output_name);
   if (auto problem = report::create_folder(out, folder)) return problem;
 
   for (const std::string& old : model::json_files(out / folder)) {
-    const search::Evidence gone{.name = model::stem(old)};
+    const suite::CellEvidence gone{.name = model::stem(old)};
     report::remove_report(old);
     report::remove_report(fs::path(out) / "test" / (page_name(done, gone) + ".html"));
   }
-  for (const search::TableRow& row : done.table->rows) {
-    for (const search::Evidence& one : row.evidence) {
+  for (const suite::TableRow& row : done.table->rows) {
+    for (const suite::CellEvidence& one : row.evidence) {
       if (auto problem = report::write_report(one.file, one.text)) return problem;
     }
   }

@@ -24,13 +24,16 @@
 #include "scenarios/src/search/application_trials.h"
 #include "scenarios/src/search/first_calls.h"
 #include "scenarios/src/search/saved_findings.h"
-#include "scenarios/src/search/summary.h"
+#include "scenarios/src/suite/make_table.h"
+#include "scenarios/src/suite/render/summary.h"
+#include "scenarios/src/suite/render/table_notes.h"
+#include "scenarios/src/suite/requirements.h"
+#include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 
 namespace holdfast::check {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Finding, check, harmed, cause, excuse, call, suffix, origin,
                                    needs_no_fault)
-HOLDFAST_SHARD_MEMBERS(Measurement, two_holders, data, unused, unused_from, waiter)
 }  // namespace holdfast::check
 
 namespace holdfast::search {
@@ -38,8 +41,7 @@ HOLDFAST_SHARD_MEMBERS(Rank, has_late_timers, is_accepted, lacks_keys, has_secon
                        unusualness, severity, faults, events, trial_number)
 HOLDFAST_SHARD_MEMBERS(Example, trial, finding, rank, first_run, seed, complete, worst_harm,
                        needs_no_fault)
-HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, is_large, row, needs_failover,
-                       is_row_filtered, state, worst, has_bug, measured, trial, seed)
+HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, is_large, state, worst)
 HOLDFAST_SHARD_MEMBERS(SearchResult, totals, unfinished, faults, checked, examples, planned,
                        key_gap, exercise, was_planned, lacks_sites, stopped_at_bug, is_replay)
 }  // namespace holdfast::search
@@ -59,6 +61,26 @@ void print_steps(const search::ExplainedExample& example) {
   if (!example.live.empty()) print("On real Redis: " + example.live + "\n");
 }
 
+// Prints the runs behind the rows that the user has asked for.
+void print_steps(const suite::Table& table) {
+  for (const suite::TableRow& row : table.rows) {
+    for (const suite::CellEvidence* evidence : leading_evidence(row)) {
+      const report::ViolationRun& run = evidence->run;
+      report::ScenarioResult steps;
+      steps.world = history::World::sim;
+      steps.name = row.name();
+      if (run.is_trace) {
+        print(fmt::format("\n{}: {}\nFaults: {}\nTimeline: {}\n", row.name(),
+                          run.explanation.summary.headline,
+                          suite::faults_text(run.history.fault_text), run.reproduce));
+      } else {
+        steps.violations.push_back(run);
+        print_violations(steps);
+      }
+    }
+  }
+}
+
 // Returns a text such as "run 40 of 400, about 20 s left". The first runs say too little for an
 // estimate, because planning has already put them into the step cache.
 std::string progress_text(std::uint64_t runs, std::uint64_t planned, double seconds) {
@@ -73,9 +95,9 @@ std::string progress_text(std::uint64_t runs, std::uint64_t planned, double seco
 // Returns a line for each entry of "accept" that is too narrow, or no longer needed. Only a search
 // with all faults can show the latter.
 std::string unused_accepts(const search::Subject& subject, const search::FaultFilter& filter,
-                           const search::Exploration& done) {
-  const bool has_all_faults =
-      filter.kinds.empty() && filter.max_faults == search::FaultFilter().max_faults;
+                           const suite::Exploration& done) {
+  const bool has_all_faults = !done.result.is_replay && filter.kinds.empty() &&
+                              filter.max_faults == search::FaultFilter().max_faults;
   std::string text;
   for (const model::Accepted& entry : subject.scenario.accepted) {
     const auto is_covered = [&](const auto& example) {
@@ -96,9 +118,9 @@ std::string unused_accepts(const search::Subject& subject, const search::FaultFi
 
 // Writes the pages, junit.xml, report.md and the evidence. Returns the first error.
 std::optional<std::string> write_pages(const TestOptions& options,
-                                       const std::vector<search::Exploration>& explorations) {
+                                       const std::vector<suite::Exploration>& explorations) {
   const std::filesystem::path folder = std::filesystem::path(options.out) / "test";
-  for (const search::Exploration& one : explorations) {
+  for (const suite::Exploration& one : explorations) {
     if (auto problem = write_evidence(options.out, one)) return problem;
   }
 
@@ -125,6 +147,7 @@ class LockTest {
     if (print_all(saved_.errors)) throw Exit{kBadInput};
     const bool searches = options.finding.empty() || !has_replays();
     if (searches) baseline_ = read_baseline(subject, options.updates_baseline);
+    job = suite::job_of(subject, baseline_ ? std::optional(baseline_->work) : std::nullopt);
   }
 
   // Simulates a share of the trials, for a shard.
@@ -136,11 +159,12 @@ class LockTest {
 
   // Replays, searches, and saves and prints the findings. During a merge, `merged` replaces the
   // search.
-  search::Exploration run(const search::SearchResult* merged) {
+  suite::Exploration run(const search::SearchResult* merged) {
     start_ = steady_clock::now();
-    search::SearchResult result = replay();
-    const bool replay_ends_test =
-        !options_.finding.empty() || (options_.fails_fast && !result.examples.empty());
+    search::SearchResult result =
+        options_.rows ? search::SearchResult{.is_replay = true} : replay();
+    const bool replay_ends_test = options_.rows || !options_.finding.empty() ||
+                                  (options_.fails_fast && !result.examples.empty());
     if (!replay_ends_test) {
       print_early(result);
       replayed_ = std::move(result.examples);
@@ -153,14 +177,16 @@ class LockTest {
 
     const auto search_end = steady_clock::now();
     const model::LockSpec& lock = subject_.scenario.lock;
-    search::Exploration done{.name = subject_.scenario.name,
-                             .result = std::move(result),
-                             .findings = {},
-                             .file = subject_.scenario.file,
-                             .output_name = subject_.output_name,
-                             .lacks_watchdog = lock.driver() != nullptr && !lock.options.watchdog,
-                             .unchecked = list_unchecked(subject_),
-                             .updates_baseline = options_.updates_baseline};
+    suite::Exploration done{.name = subject_.scenario.name,
+                            .result = std::move(result),
+                            .findings = {},
+                            .file = subject_.scenario.file,
+                            .output_name = subject_.output_name,
+                            .lacks_watchdog = lock.driver() != nullptr && !lock.options.watchdog,
+                            .unchecked = list_unchecked(subject_),
+                            .updates_baseline = options_.updates_baseline,
+                            .has_requirement = suite::states_requirement(subject_.scenario),
+                            .is_in_ci = is_in_ci() && !options_.rows};
     if (lock.driver()) {
       done.versions = external::describe(subject_.scenario, *lock.driver()).versions;
     }
@@ -180,6 +206,7 @@ class LockTest {
 
   bool has_replays() const { return !saved_.scenarios.empty(); }
 
+  suite::Job job;
   bool has_environment_failure = false;
 
  private:
@@ -256,14 +283,30 @@ class LockTest {
   }
 
   // Adds the table, if the search has finished its plan, and compares it with the baseline.
-  void add_table(search::Exploration& done) const {
+  void add_table(suite::Exploration& done) const {
+    const search::SearchResult& result = done.result;
+    const bool has_finished_plan = !result.is_replay && result.was_planned &&
+                                   !result.stopped_at_bug &&
+                                   result.count(search::PlannedRun::State::not_run) == 0 &&
+                                   !engine::why_untested(result.coverage());
+    if (subject_.scenario.application || !(has_finished_plan || options_.rows)) return;
+
     // A time budget must not end this work, or else a worse result could pass.
     search::SearchOptions options = analysis_options();
     options.should_stop = [] { return interrupted.load(); };
-    done.table = make_table(subject_, done.result, options);
+    done.table = make_table(subject_, job, options_.rows.value_or(std::set<suite::Row>()), options);
     if (!done.table) return;
     name_evidence(options_.out, subject_, *done.table);
     if (baseline_) compare(subject_, *baseline_, *done.table);
+
+    options.is_accepted = [this](const auto& one) { return subject_.accepts(one); };
+    util::run_unless(options.should_stop, [&] {
+      for (const suite::TableRow& row : done.table->rows) {
+        for (const auto& [key, run] : row.measured.bugs) {
+          add_bugs_of_run(run->scenario, run->seed, options, done.result);
+        }
+      }
+    });
   }
 
   // Analyses the examples of `result`, decides which fail the test, and saves those.
@@ -296,8 +339,9 @@ class LockTest {
     try {
       // The reader of a CI log lacks the saved file, but the same search saves it again.
       std::string words = path_word(saved_.save(example));
-      if (is_in_ci() && options_.finding.empty())
+      if (is_in_ci() && options_.finding.empty()) {
         words = path_word(subject_.scenario.file) + options_.search_words;
+      }
       example.run.reproduce =
           program_name + " test " + words + model::as_options(subject_.scenario.overrides);
     } catch (const std::runtime_error& error) {
@@ -344,12 +388,12 @@ class LockTest {
       for (const std::string& id : example.ids()) is_new |= printed_ids_.insert(id).second;
       if (!is_new) continue;
       const bool is_first = printed_keys_.insert(example.finding.key()).second;
-      print(is_first ? render_finding(example) : render_worse_finding(example));
+      print(is_first ? suite::render_finding(example) : suite::render_worse_finding(example));
     }
   }
 
   // Prints what the test has found in this file, except for its table.
-  void print_result(const search::Exploration& done) {
+  void print_result(const suite::Exploration& done) {
     if (!options_.finding.empty()) {
       for (const search::ExplainedExample& example : done.findings) {
         if (example.is_explained) print_steps(example);
@@ -357,6 +401,7 @@ class LockTest {
       return;
     }
 
+    if (options_.rows && !options_.rows->empty() && done.table) print_steps(*done.table);
     const std::string overview =
         done.result.is_replay ? "" : render_overview(done, options_.is_verbose);
     print((printed_ids_.empty() ? "" : "\n") + overview +
@@ -368,7 +413,7 @@ class LockTest {
   const search::Subject& subject_;
   Progress& status_;
   search::SavedFindings saved_;
-  std::optional<search::Baseline> baseline_;
+  std::optional<suite::Baseline> baseline_;
   steady_clock::time_point start_ = steady_clock::now();
 
   std::map<std::string, search::Example> replayed_;  // The saved findings that fail, by key.
@@ -421,6 +466,20 @@ void print_search_plan(const TestOptions& options, const search::Subject& subjec
   }
 }
 
+// Gives the files that state no job the shortest job of all, so that their tables can be compared.
+void share_job(const TestOptions& options, std::vector<LockTest>& tests) {
+  Duration shortest = Duration::max();
+  for (std::size_t i = 0; i < tests.size(); ++i) {
+    const bool has_table = !options.subjects[i].scenario.application;
+    if (has_table) shortest = std::min(shortest, tests[i].job.length);
+  }
+  for (std::size_t i = 0; i < tests.size(); ++i) {
+    // Whether a file meets its requirements must not depend on the other files.
+    if (suite::states_requirement(options.subjects[i].scenario)) continue;
+    if (tests[i].job.source == suite::Job::Source::assumed) tests[i].job.length = shortest;
+  }
+}
+
 // Finds unwritable outputs before the search.
 void prepare_output(const TestOptions& options) {
   exit_on_error(report::create_folder(options.out, "test"));
@@ -431,11 +490,11 @@ void prepare_output(const TestOptions& options) {
 }
 
 // Prints the last line, which starts with "passed" or "failed".
-void print_verdict(const TestOptions& options, const std::vector<search::Exploration>& all,
+void print_verdict(const TestOptions& options, const std::vector<suite::Exploration>& all,
                    bool has_environment_failure) {
   std::vector<std::string> failures;
   bool has_accepted_bug = false;
-  for (const search::Exploration& one : all) {
+  for (const suite::Exploration& one : all) {
     if (!one.has_passed()) failures.push_back(one.file + ": " + one.why_failed());
     const bool was_cut =
         !one.result.stopped_at_bug &&
@@ -452,6 +511,8 @@ void print_verdict(const TestOptions& options, const std::vector<search::Explora
     print(fmt::format("failed: {}\n", fmt::join(failures, "; ")));
   } else if (!options.finding.empty()) {
     print("passed: the finding no longer reproduces\n");
+  } else if (options.rows) {
+    print("passed: no row missed a limit; the search for bugs was skipped\n");
   } else {
     print(fmt::format("passed: no {}bug found in {}\n", has_accepted_bug ? "new " : "",
                       all.size() == 1 ? all[0].file : report::counted(all.size(), "file")));
@@ -469,6 +530,8 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
     tests.emplace_back(options, subject, status);
     inputs.push_back(subject.scenario);
   }
+  // A baseline must not depend on which other files were tested with it.
+  if (!options.updates_baseline) share_job(options, tests);
   prepare_output(options);
 
   // A finding that no longer applies tests nothing, so a search takes its place.
@@ -481,7 +544,7 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
     });
   }
 
-  std::vector<search::Exploration> done;
+  std::vector<suite::Exploration> done;
   for (std::size_t i = 0; i < tests.size(); ++i) {
     print_search_plan(options, options.subjects[i]);
     done.push_back(tests[i].run(merged.empty() ? nullptr : &merged[i]));
@@ -502,7 +565,7 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
 
   print_verdict(options, done, has_environment_failure);
   return engine::exit_code({done.back().was_interrupted, has_environment_failure,
-                            std::ranges::all_of(done, &search::Exploration::has_passed)});
+                            std::ranges::all_of(done, &suite::Exploration::has_passed)});
 }
 
 }  // namespace holdfast::cli

@@ -23,6 +23,7 @@
 #include "scenarios/src/model/text/nearest_name.h"
 #include "scenarios/src/search/first_calls.h"
 #include "scenarios/src/search/plan.h"
+#include "scenarios/src/suite/requirements.h"
 #include "scenarios/src/util/stop.h"
 
 namespace holdfast::cli {
@@ -34,13 +35,17 @@ po::options_description test_options_description() {
       "usage: holdfast test [FILE|DIR...] [options]\n"
       "       holdfast test FINDING\n"
       "Tests each lock file: replays the findings that are saved beside it, and then tries each\n"
-      "fault at each command that the lock sends. Prints each bug, and a table with the worst\n"
-      "result for each kind of fault. Exits with 1 for a bug, or a result that is worse than in\n"
-      "NAME.baseline.json. The default is the working directory. This runs the project's code.\n"
+      "fault at each command that the lock sends. Prints each bug, and a table of how much of "
+      "each\n"
+      "fault the lock survives. Exits with 1 for a bug, a missed requirement, or a result that is\n"
+      "worse than in NAME.baseline.json. The default is the working directory. This runs the\n"
+      "project's code. "
       "With a saved finding, replays only that, step by step.\n\n"
       "example: holdfast test mylock.json\n\noptions");
   auto add = options.add_options();
   add("update", po::bool_switch(), "record the table as NAME.baseline.json");
+  add("row", po::value<Arguments>(),
+      "skip the search, measure only this row, and print its run; or \"all\" for the whole table");
   add("fail-fast", po::bool_switch(), "stop at the first bug, without a table");
   add("budget", po::value<std::string>(),
       "time (5m) or runs (2000runs) per file: first the planned runs, then further ones");
@@ -119,7 +124,8 @@ void check_replay_arguments(const ParsedArguments& parsed, const std::string& fi
   if (parsed.positional.size() > 1) {
     bad_input(finding + " is a finding; pass it alone, or its lock file to replay all");
   }
-  for (const char* name : {"budget", "update", "fail-fast", "faults", "max-faults", "shard"}) {
+  for (const char* name :
+       {"budget", "update", "fail-fast", "faults", "max-faults", "shard", "row"}) {
     if (!parsed.values.contains(name) || parsed.values[name].defaulted()) continue;
     bad_input(fmt::format("--{} has no effect on the replay of a finding; remove it", name));
   }
@@ -178,8 +184,10 @@ void read_subjects(const ParsedArguments& parsed, TestOptions& options) {
     const auto& subject =
         options.subjects.emplace_back(std::get<search::Subject>(std::move(result)));
     print_all(subject.scenario.warnings);
-    if (!files.insert(model::path_in_checkout(file)).second)
+    failed |= print_all(suite::check_survives(subject));
+    if (!files.insert(model::path_in_checkout(file)).second) {
       bad_input(file + " is given twice; remove one");
+    }
   }
 
   if (failed) throw Exit{kBadInput};
@@ -222,9 +230,38 @@ void read_fault_filter(const std::string& list, TestOptions& options) {
   }
 }
 
+// Reads --row. Accepts only the rows that every lock file has.
+std::set<suite::Row> read_rows(const po::variables_map& values, const TestOptions& options) {
+  for (const char* name : {"budget", "fail-fast", "strict", "faults", "max-faults", "shard"}) {
+    if (!values.contains(name) || values[name].defaulted()) continue;
+    bad_input(fmt::format("--row skips the search, so --{} has no effect; remove it", name));
+  }
+
+  const auto& names = values["row"].as<Arguments>();
+  for (const search::Subject& subject : options.subjects) {
+    const std::string& file = subject.scenario.file;
+    if (subject.scenario.application) {
+      bad_input(file + ": an application has no table; remove --row");
+    }
+
+    std::vector<std::string> known{"all"};
+    for (const suite::Row row : suite::applicable_rows(subject)) known.emplace_back(info(row).name);
+    for (const std::string& name : names) {
+      if (std::ranges::count(known, name) > 0) continue;
+      bad_input(fmt::format(R"(--row: the table of {} has no row "{}"{})", file, name,
+                            model::suggestion(name, known)));
+    }
+  }
+
+  std::set<suite::Row> rows;
+  if (std::ranges::count(names, "all") > 0) return rows;
+  for (const std::string& name : names) rows.insert(suite::find_row(name)->id);
+  return rows;
+}
+
 // Rejects the options with which --update would not record the whole table of the lock file.
 void check_update_arguments(const po::variables_map& values) {
-  for (const char* name : {"faults", "max-faults", "set"}) {
+  for (const char* name : {"faults", "max-faults", "set", "row"}) {
     if (!values.contains(name)) continue;
     bad_input(
         fmt::format("--update records the whole test of the file as it is; remove --{}", name));
@@ -257,6 +294,7 @@ TestOptions parse_test_options(const Arguments& arguments, Sharding& sharding) {
   if (options.updates_baseline && std::ranges::none_of(options.subjects, has_table)) {
     bad_input("an application has no table that a baseline could record; remove --update");
   }
+  if (values.contains("row")) options.rows = read_rows(values, options);
   if (values.contains("faults")) read_fault_filter(values["faults"].as<std::string>(), options);
 
   if (options.strict || options.confirm_live || !options.finding.empty()) {

@@ -2,17 +2,21 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "scenarios/src/cli/command_line.h"
 #include "scenarios/src/search/findings.h"
+#include "scenarios/src/suite/measure/rows.h"
 
 namespace holdfast::cli {
 
 struct TestOptions {
   std::vector<search::Subject> subjects;
   std::string finding;  // If set, only this saved finding of the one subject is replayed.
+  // If set, only these rows of the table are measured, or all if it is empty. There is no search.
+  std::optional<std::set<suite::Row>> rows;
   search::SearchOptions search;
   std::string search_words;      // The options that repeat this search, each after a space.
   std::optional<Duration> time;  // The budget of each subject, unless it is a number of runs.

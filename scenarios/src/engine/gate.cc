@@ -196,8 +196,8 @@ std::optional<Gap> why_incomplete(const Coverage& coverage) {
   return std::nullopt;
 }
 
-bool passes_test(const Coverage& coverage, bool has_failing_finding, bool has_failing_row) {
-  if (has_failing_finding || has_failing_row || coverage.stopped_at_bug) return false;
+bool passes_test(const Coverage& coverage, bool has_failing_finding, bool has_failing_table) {
+  if (has_failing_finding || has_failing_table || coverage.stopped_at_bug) return false;
   return !why_untested(coverage) && !why_incomplete(coverage);
 }
 

@@ -4,8 +4,9 @@
 //
 //   1. A bug fails, unless the file names it: by its cause, or in "accept". Its harm alone names
 //      it only if a correct lock cannot have that harm there, so "two holders" never does.
-//   2. Other harm fails a scenario, unless "expect" names it. It fails a test if a cell, and so a
-//      row, of the table is worse than the baseline, or with --strict.
+//   2. Other harm fails a scenario, unless "expect" names it. It fails a test if a cell of the
+//      table misses its limit, or with --strict. That limit is the file's requirement, or else the
+//      baseline. In CI, a table without any limit fails too.
 //   3. A scenario also fails if something that it expects did not occur, or if a run leaves the
 //      lock unused for longer than "max_unused".
 //   4. A file fails if its runs tested nothing. So does a scenario with too few runs that went as
@@ -106,11 +107,16 @@ enum class Gap : std::uint8_t {
 std::optional<Gap> why_untested(const Coverage& coverage);    // The search has tested nothing.
 std::optional<Gap> why_incomplete(const Coverage& coverage);  // It has tested less than its plan.
 
-// Returns true if a row of the table fails the test. With --update, the new results are intended.
-inline bool fails_baseline(bool is_worse, bool updates_baseline) {
-  return is_worse && !updates_baseline;
+// Returns true if a row of the table fails the test. --update says that results which are worse
+// than the baseline are intended, but it cannot change what the file requires.
+inline bool fails_row(bool misses_requirement, bool is_worse, bool updates_baseline) {
+  return misses_requirement || (is_worse && !updates_baseline);
 }
-bool passes_test(const Coverage& coverage, bool has_failing_finding, bool has_failing_row);
+// Returns true if a table fails because it guards nothing. In CI, nobody reads a green log.
+inline bool lacks_limits(bool is_in_ci, bool has_baseline, bool has_requirement) {
+  return is_in_ci && !has_baseline && !has_requirement;
+}
+bool passes_test(const Coverage& coverage, bool has_failing_finding, bool has_failing_table);
 
 // -- `holdfast sweep`
 

@@ -25,25 +25,11 @@ enum class Entry : std::uint8_t {
   lost_key,
   cancel,
 };
-struct EntryInfo {
-  const char* name;
-  Row row;
+inline constexpr std::array kEntries{
+    "slow reply", "long pause",  "late reply", "short pause", "late request",
+    "restart",    "release now", "crash",      "error",       "one error",
+    "lost reply", "lost key",    "cancel",
 };
-inline constexpr auto kEntries = std::to_array<EntryInfo>({
-    {"slow reply", Row::slow_network},
-    {"long pause", Row::gc_pause},
-    {"late reply", Row::slow_network},
-    {"short pause", Row::short_pause},
-    {"late request", Row::slow_network},
-    {"restart", Row::restart},
-    {"release now", Row::no_fault},
-    {"crash", Row::client_crash},
-    {"error", Row::server_errors},
-    {"one error", Row::server_errors},
-    {"lost reply", Row::lost_reply},
-    {"lost key", Row::lost_key},
-    {"cancel", Row::cancel},
-});
 
 // Lengths in percent of the TTL. A long fault outlasts the key by 30 %, during which a waiter takes
 // the lock. That waiter works for at least 90 %, so it still holds the lock when the fault ends. A

@@ -1,9 +1,7 @@
 #include "scenarios/src/search/plan.h"
 
 #include <algorithm>
-#include <set>
 
-#include "scenarios/src/model/guarding_keys.h"
 #include "scenarios/src/search/application_trials.h"
 #include "scenarios/src/search/call_sequences.h"
 #include "scenarios/src/search/fault_pairs.h"
@@ -14,17 +12,6 @@
 
 namespace holdfast::search {
 namespace {
-
-// Returns true if a caller works for longer than a lease that nothing renews.
-bool has_long_work(const model::Scenario& scenario, const Workload& workload) {
-  const LockOptions& lock = scenario.lock.options;
-  const auto is_long = [&](const model::Step* step) {
-    return step->kind == model::Step::Kind::work && step->duration >= lock.ttl;
-  };
-  return !lock.watchdog && std::ranges::any_of(workload.clients, [&](const auto& client) {
-    return std::ranges::any_of(model::all_steps(client.steps), is_long);
-  });
-}
 
 std::vector<PlannedTrial> lock_trials(const Subject& subject, const FaultFilter& filter) {
   const TrialParts parts(subject);
@@ -38,12 +25,6 @@ std::vector<PlannedTrial> lock_trials(const Subject& subject, const FaultFilter&
   std::ranges::move(sequence_trials(subject, parts), std::back_inserter(plan));
   std::ranges::move(many_keys_trials(subject, parts), std::back_inserter(plan));
   std::ranges::move(pair_trials(subject, parts, filter), std::back_inserter(plan));
-
-  // Long work does harm by itself, for which the table must not blame the trial's fault.
-  for (PlannedTrial& one : plan) {
-    if (one.row == Row::none || !has_long_work(subject.scenario, one.trial.workload)) continue;
-    one.row = one.trial.faults.empty() ? Row::long_work : Row::none;
-  }
   return plan;
 }
 
@@ -52,17 +33,8 @@ std::vector<PlannedTrial> lock_trials(const Subject& subject, const FaultFilter&
 std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter& filter) {
   auto plan = subject.scenario.application ? application_trials(subject, filter)
                                            : lock_trials(subject, filter);
-  std::set<Row> filtered;
-  std::erase_if(plan, [&](const PlannedTrial& one) {
-    const bool is_allowed = filter.allows_all(one.trial.faults);
-    if (!is_allowed) filtered.insert(one.row);
-    return !is_allowed;
-  });
-
-  for (PlannedTrial& one : plan) {
-    one.is_row_filtered = filtered.contains(one.row);
-    if (subject.scenario.application) one.row = Row::none;  // An application has no table.
-  }
+  std::erase_if(plan,
+                [&](const PlannedTrial& one) { return !filter.allows_all(one.trial.faults); });
   return plan;
 }
 

@@ -52,10 +52,6 @@ void add_coverage(const model::Scenario& scenario, const history::History& histo
 struct TrialResult {
   SearchResult sum = {};  // Its `planned` list is empty.
   PlannedRun::State state = PlannedRun::State::unfinished;
-  check::Measurement measured = {};
-  bool has_own_bug = false;  // Unlike `violations`, this ignores the derived runs.
-  std::string trial = {};    // These two are as in PlannedRun.
-  std::uint64_t seed = kTrialSeed;
   std::vector<check::Finding> violations = {};
 
   bool ends(const SearchOptions& search) const {
@@ -79,7 +75,6 @@ struct TrialSettings {
   bool has_sites = false;
   Duration exact_timers_until = Duration::max();
   bool follows_leads = true;
-  bool needs_failover = false;
 };
 
 // Returns true if two callers of one process held the lock, which may hide who wrote its key.
@@ -129,9 +124,6 @@ TrialResult run_trial(const std::optional<model::Scenario>& scenario, const Sear
     return run_trial(scenario, options, trial);
   }
 
-  result.measured = checked.measured;
-  result.has_own_bug = std::ranges::any_of(result.violations, &check::Finding::is_bug);
-  result.seed = trial.seed;
   add_coverage(*scenario, run.history(), checked, options, result.sum);
   for (const check::Finding& finding : result.violations) {
     keep_best(result.sum, example_of(finding, *scenario, run, trial, options));
@@ -150,7 +142,10 @@ TrialResult run_trial(const std::optional<model::Scenario>& scenario, const Sear
   // A run that was cut short, as by a busy loop, counts as finished only if it found a violation
   // and no other trials are derived from its commands: the later commands are missing.
   if (was_cut && (result.violations.empty() || trial.has_sites)) return result;
-  result.state = state_after(*scenario, run.history(), trial.needs_failover);
+  const bool had_effect = scenario->faults.empty() ||
+                          std::ranges::count(run.history().events, history::Kind::fault_verified,
+                                             &history::Event::kind) > 0;
+  result.state = had_effect ? PlannedRun::State::tested : PlannedRun::State::no_effect;
   result.sum.unfinished = 0;
   return result;
 }
@@ -163,9 +158,7 @@ TrialResult run_planned(const Subject& subject, const SearchOptions& options,
                                  {.index = index,
                                   .seed = planned.trial.seed,
                                   .has_sites = planned.has_sites,
-                                  .exact_timers_until = planned.trial.exact_timers_until,
-                                  .needs_failover = planned.needs_failover});
-  if (scenario && planned.row != Row::none) result.trial = trial_text(*scenario);
+                                  .exact_timers_until = planned.trial.exact_timers_until});
 
   if (!planned.error_path || result.ends(options)) return result;
   for (const Trial& deeper : planned.error_path()) {
@@ -195,10 +188,6 @@ void add_trial(const SearchOptions& options, std::uint64_t index, TrialResult tr
     PlannedRun& planned = result.planned[index];
     planned.state = trial.state;
     if (!trial.violations.empty()) planned.worst = trial.violations.front().slug();
-    planned.has_bug = trial.has_own_bug;
-    planned.measured = trial.measured;
-    planned.trial = std::move(trial.trial);
-    planned.seed = trial.seed;
   }
 
   options.on_run(trial.violations);
@@ -295,16 +284,6 @@ std::string SearchResult::why_incomplete() const {
   return gap ? gap_text(*gap) : "";
 }
 
-PlannedRun::State state_after(const model::Scenario& scenario, const history::History& history,
-                              bool needs_failover) {
-  const auto has = [&](history::Kind kind) {
-    return std::ranges::count(history.events, kind, &history::Event::kind) > 0;
-  };
-  const bool had_effect = scenario.faults.empty() || has(history::Kind::fault_verified);
-  const bool did_work = had_effect && (!needs_failover || has(history::Kind::node_promoted));
-  return did_work ? PlannedRun::State::tested : PlannedRun::State::no_effect;
-}
-
 std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults) {
   const auto rank = [](const model::FaultSpec& fault) -> std::uint64_t {
     using namespace model;
@@ -329,8 +308,7 @@ SearchResult search(const Subject& subject, const SearchOptions& options) {
 
   SearchResult result{.exercise = plan.empty() ? "" : plan.front().exercise};
   for (const PlannedTrial& one : plan) {
-    result.planned.push_back({one.site, one.command, one.fault, one.is_large, one.row,
-                              one.needs_failover, one.is_row_filtered});
+    result.planned.push_back({one.site, one.command, one.fault, one.is_large});
   }
   const auto run = [&](std::uint64_t index) {
     return run_numbered(subject, options, plan, further, index);
@@ -369,6 +347,22 @@ void confirm_design_limits(const Subject& subject, const SearchOptions& options,
     return engine::Next::go_on;
   };
   engine::run_trials(unconfirmed.size(), {options.jobs, {}, options.should_stop}, repeat, add);
+}
+
+void add_bugs_of_run(const model::Scenario& scenario, std::uint64_t seed,
+                     const SearchOptions& options, SearchResult& result) {
+  if (seed > kSeedsPerFinding) {
+    for (seed = 1; seed <= kSeedsPerFinding; ++seed) {
+      add_bugs_of_run(scenario, seed, options, result);
+    }
+    return;
+  }
+
+  const TrialResult run = run_trial(
+      scenario, options, {.index = result.totals.runs, .seed = seed, .follows_leads = false});
+  for (const auto& [key, example] : run.sum.examples) {
+    if (example.finding.is_bug()) keep_best(result, example);
+  }
 }
 
 SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchOptions& options) {

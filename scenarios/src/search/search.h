@@ -28,6 +28,9 @@ namespace holdfast::search {
 
 using engine::ShouldStop;
 
+// A finding's violation occurs with one of the seeds from 1 to this.
+inline constexpr std::uint64_t kSeedsPerFinding = 10;
+
 struct SearchResult;
 
 struct SearchOptions {
@@ -96,17 +99,11 @@ struct Example {
 // What became of a planned trial.
 struct PlannedRun {
   enum class State : std::uint8_t { not_run, unfinished, no_effect, tested };
-  std::string site, command, fault;  // These, down to `is_row_filtered`, are as in PlannedTrial.
+  std::string site, command, fault;  // These four are as in PlannedTrial.
   bool is_large = false;
-  Row row = Row::none;
-  bool needs_failover = false, is_row_filtered = false;
 
   State state = State::not_run;
   std::string worst = {};  // The Finding::slug() of its first violation, if it had one.
-  bool has_bug = false;
-  check::Measurement measured = {};
-  std::string trial = {};  // See trial_text(). Empty unless the run has a row.
-  std::uint64_t seed = kTrialSeed;
 };
 
 struct SearchResult {
@@ -121,7 +118,7 @@ struct SearchResult {
   bool was_planned = true;      // False if the search was stopped while planning its trials.
   bool lacks_sites = false;     // The lock sent no command at which a fault could be tried.
   bool stopped_at_bug = false;  // See SearchOptions::ends_search.
-  bool is_replay = false;       // The trials were saved findings.
+  bool is_replay = false;       // No trial was planned, and only given runs were made.
 
   void add(const SearchResult& other);
   std::size_t count(PlannedRun::State state) const;
@@ -133,10 +130,6 @@ struct SearchResult {
   // all were tested, or if the search has stopped at a bug.
   std::string why_incomplete() const;
 };
-
-// Returns `tested` if the faults of a finished run did their work, and otherwise `no_effect`.
-PlannedRun::State state_after(const model::Scenario& scenario, const history::History& history,
-                              bool needs_failover);
 
 // Rates how unusual the most unusual of `faults` is: 0 for no fault, 1 for a pause, 2 for a slow or
 // lost message, 3 for a crash, 4 for other failures, and 5 for those that are rare on real Redis or
@@ -150,6 +143,12 @@ SearchResult search(const Subject& subject, const SearchOptions& options);
 // findings of the rerun. Once options.should_stop() is true, only removes such examples.
 void confirm_design_limits(const Subject& subject, const SearchOptions& options,
                            SearchResult& result);
+
+// Simulates a run that is no trial of the search, and adds its bugs to `result`. An example that
+// the search has found itself is preferred. A saved finding cannot have a seed above
+// kSeedsPerFinding, so the seeds up to that take the place of a higher one.
+void add_bugs_of_run(const model::Scenario& scenario, std::uint64_t seed,
+                     const SearchOptions& options, SearchResult& result);
 
 // Simulates each scenario with its seeds, until one has a violation for options.ends_search.
 SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchOptions& options);

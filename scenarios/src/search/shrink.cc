@@ -529,11 +529,4 @@ Example shrink(const Subject& subject, const Example& example, const ShouldStop&
   return Shrinker(subject, example, should_stop, max_runs).run(example);
 }
 
-std::string without_epilogue(const std::string& trial) {
-  Json shorter = Json::parse(trial);
-  remove_last_turns(shorter["clients"]);
-  shorter["clients"].erase(kLastClient);
-  return shorter.dump();
-}
-
 }  // namespace holdfast::search

@@ -8,9 +8,6 @@
 
 namespace holdfast::search {
 
-// A finding's violation occurs with one of the seeds from 1 to this.
-inline constexpr std::uint64_t kSeedsPerFinding = 10;
-
 // Thrown for an example from a forged shard, or from a driver that is not deterministic.
 struct NotReproducible : std::runtime_error {
   NotReproducible()
@@ -24,8 +21,5 @@ struct NotReproducible : std::runtime_error {
 // NotReproducible if the example does not have its violation.
 Example shrink(const Subject& subject, const Example& example, const ShouldStop& should_stop,
                std::uint64_t max_runs = UINT64_MAX);
-
-// Returns the text of a valid trial without what add_epilogue() has added. Does not simulate it.
-std::string without_epilogue(const std::string& trial);
 
 }  // namespace holdfast::search

@@ -13,10 +13,6 @@ namespace {
 using model::ClientSpec;
 using model::Step;
 
-// The table measures errors of at most this length. Clients retry for a fixed time, usually a few
-// seconds, so longer errors would make a lock look worse only because its TTL was raised.
-constexpr Ms kLongestMeasuredErrors{2'000};
-
 // A workload, and what to try at its sites.
 struct Base {
   std::string name;
@@ -24,7 +20,6 @@ struct Base {
   std::vector<Entry> menu = {};  // Empty means all of it.
   bool has_error_paths = false;  // Also inject faults at commands sent only after a first fault.
   bool is_warmed_up = false;     // A takes the lock once before its real turn.
-  bool is_only_release = false;  // Skip the sites of the other calls.
   SiteDetail detail = SiteDetail::command;
   Sites sites = {};
 };
@@ -108,15 +103,6 @@ std::vector<Base> generated_bases(const TrialParts& parts) {
                                    parts.client("B", parts.percent(125), {}, parts.percent(10))}),
                    {one_error}});
 
-  // A release that fails leaves the key for the rest of its TTL, which is longest after a short
-  // hold.
-  bases.push_back({.name = "short hold",
-                   .workload = parts.workload(
-                       {parts.holder(2),
-                        parts.client("B", parts.percent(1), parts.long_wait, parts.percent(10))}),
-                   .menu = {restart, error, one_error},
-                   .is_only_release = true});
-
   // Two clients alone show other bugs: a third could wake a stalled waiter, or hold the lock when A
   // comes back. A outlasts its first renewal by a TTL, in case a lost reply ends its watchdog.
   bases.push_back({"two clients",
@@ -134,11 +120,6 @@ std::vector<Base> generated_bases(const TrialParts& parts) {
   bases.push_back(
       {"holder and quitter in one process", parts.workload({all[0], all[2]}), {cancel}});
   return bases;
-}
-
-Row row_of(Entry entry, const Site& site) {
-  const bool is_long_error = entry == Entry::error && site.call == history::Call::acquire;
-  return is_long_error ? Row::outage : kEntries[static_cast<std::size_t>(entry)].row;
 }
 
 // Returns the workload of crowd(), in which A releases while its renewal at `site` is in flight.
@@ -206,8 +187,7 @@ void add_menu_trials(const Subject& subject, const TrialParts& parts,
           add_punctual_contender(parts, site, entry, trial.workload);
         }
         trials.push_back({fmt::format("{} {}. {}", base.name, i + 1, site.name), site.command,
-                          kEntries[index].name, trial});
-        trials.back().row = row_of(entry, site);
+                          kEntries[index], trial});
         if (base.has_error_paths && entry != Entry::crash) {
           trials.back().error_path = [&subject, parts, trial, known = base.sites.all] {
             return error_path_trials(subject, parts, trial, known);
@@ -219,27 +199,9 @@ void add_menu_trials(const Subject& subject, const TrialParts& parts,
         if (&base != &bases.front() || on_minority(trial.faults).empty()) continue;
         PlannedTrial& milder = trials.emplace_back(PlannedTrial(trials.back()));
         milder.fault += " on a minority";
-        // A lock that is held on a bare majority does not survive the loss of even one key. Whether
-        // a run has such a hold is luck, so those faults stay in the row of all masters.
-        if (entry != Entry::restart && entry != Entry::lost_key) milder.row = Row::minority;
         milder.trial.faults = on_minority(trial.faults);
       }
     }
-  }
-}
-
-// Takes the trials whose errors exceed kLongestMeasuredErrors out of the table, and adds a copy of
-// each with shorter errors. The long ones still search for bugs.
-void add_shorter_errors(std::vector<PlannedTrial>& trials) {
-  for (std::size_t i = 0, count = trials.size(); i < count; ++i) {
-    if (trials[i].row != Row::server_errors) continue;
-    if (trials[i].trial.faults.front().duration <= kLongestMeasuredErrors) continue;
-
-    PlannedTrial shorter = trials[i];
-    for (model::FaultSpec& fault : shorter.trial.faults) fault.duration = kLongestMeasuredErrors;
-    shorter.error_path = {};
-    trials[i].row = Row::none;
-    trials.push_back(std::move(shorter));
   }
 }
 
@@ -259,19 +221,14 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
                       base.name,
                       {.workload = base.workload, .exact_timers_until = Duration::max()},
                       /*has_sites=*/true});
-    trials.back().row = Row::no_fault;
     const auto scenario = subject.scenario_of({base.workload});
     const bool has_warm_up = base.menu.empty() || base.is_warmed_up;
     if (scenario) {
       base.sites = find_sites(*scenario, base.detail, has_warm_up ? kAfterWarmUp : Ms());
     }
-    std::erase_if(base.sites.all, [&](const Site& site) {
-      return base.is_only_release && site.call != history::Call::release;
-    });
   }
 
   add_menu_trials(subject, parts, bases, trials);
-  add_shorter_errors(trials);
   return trials;
 }
 

@@ -43,35 +43,6 @@ void heal_during_hold(const Subject& subject, Trial& trial) {
       std::chrono::ceil<Ms>(Duration(hold->at) + 2 * margin);
 }
 
-// The longest time for which a holder leaves its keys unchanged, counted from its grant.
-struct RenewalGap {
-  Duration begin{}, end{};
-};
-
-// Simulates `holder` alone for `length`. Returns none if it never renews a key in that time.
-std::optional<RenewalGap> longest_renewal_gap(const model::Scenario& scenario,
-                                              const ClientSpec& holder, Duration length) {
-  const auto probe = with_workload(scenario, {holder}, {}, length);
-  if (!probe) return std::nullopt;
-  simulated::SimRun run(*probe);
-  run.run(kTrialSeed);
-
-  const auto& events = run.history().events;
-  const auto grant =
-      std::ranges::find(events, history::Kind::acquire_returned, &history::Event::kind);
-  std::optional<RenewalGap> longest;
-  Duration renewed{};
-  for (const history::Event& event : std::ranges::subrange(grant, events.end())) {
-    if (!event.is(history::Kind::key_set, history::Kind::key_ttl_changed)) continue;
-    const RenewalGap gap{renewed, Duration(event.at - grant->at)};
-    // Of gaps that differ only by jitter, keep the first.
-    const auto length_of = [](const RenewalGap& one) { return one.end - one.begin; };
-    if (!longest || length_of(gap) > length_of(*longest) + length / 100) longest = gap;
-    renewed = gap.end;
-  }
-  return longest;
-}
-
 class Situations : TrialParts {
  public:
   Situations(const Subject& subject, const TrialParts& parts)
@@ -87,7 +58,6 @@ class Situations : TrialParts {
   std::vector<PlannedTrial> situations() {
     add_failovers();
     add_faults_on_holder();
-    add_pause_before_renewal();
     add_abandoned_attempts();
     add_restarts();
     add_former_holders();
@@ -100,9 +70,8 @@ class Situations : TrialParts {
   }
 
  private:
-  PlannedTrial& add(Row row, std::string name, Workload load, Faults faults = {}) {
+  PlannedTrial& add(std::string name, Workload load, Faults faults = {}) {
     trials_.push_back({"", "", std::move(name), {std::move(load), std::move(faults)}});
-    trials_.back().row = row;
     return trials_.back();
   }
 
@@ -123,10 +92,10 @@ class Situations : TrialParts {
   }
 
   // Like add(), but the faults end shortly after B has got the lock, and C calls just after that.
-  void add_healing(Row row, std::string name, const ClientSpec& holder, Faults faults) {
+  void add_healing(std::string name, const ClientSpec& holder, Faults faults) {
     const Workload load =
         contended({holder, waiter(75), client("C", percent(30), {}, percent(10))});
-    add(row, std::move(name), load, std::move(faults)).complete =
+    add(std::move(name), load, std::move(faults)).complete =
         [&subject = subject_](PlannedTrial& one) { heal_during_hold(subject, one.trial); };
   }
 
@@ -151,7 +120,7 @@ class Situations : TrialParts {
   // Adds a trial in which A works beyond the TTL. B gets the lock after a long wait, and holds it
   // when A releases. This exposes the bugs that need no fault, also those of a long call.
   void add_long_work() {
-    add(Row::long_work, "work beyond the TTL",
+    add("work beyond the TTL",
         workload({holder(has_watchdog ? 350 : 150), waiter(has_watchdog ? 150 : 90)}))
         .trial.workload.keeps_long_waits = true;
   }
@@ -167,18 +136,18 @@ class Situations : TrialParts {
     if (worlds::can_cancel(scenario)) {
       const Faults cancel{
           on_process(model::Cancel{}, "A", at_hit("A", Failpoint::acquired, 1, percent(5)))};
-      add(Row::cancel, "holder is cancelled", workload(turns), cancel);
-      add(Row::cancel, "holder is cancelled",
-          contended({holder_for(percent(150), long_wait), waiter(25)}), cancel);
+      add("holder is cancelled", workload(turns), cancel);
+      add("holder is cancelled", contended({holder_for(percent(150), long_wait), waiter(25)}),
+          cancel);
     }
     turns.front().steps.back().throws = true;
-    add(Row::no_fault, "protected code throws", workload(turns));
+    add("protected code throws", workload(turns));
   }
 
   void add_lasting_conditions() {
     if (has_watchdog || claims.can_extend) {
       const model::Delay slow{.by = percent(10), .direction = Direction::to_client};
-      add(Row::slow_network, "long hold on a slow link",
+      add("long hold on a slow link",
           workload({extending(holder(500), 11), waiter(25, percent(400))}),
           on_masters(slow, "A", held_));
     }
@@ -186,7 +155,7 @@ class Situations : TrialParts {
     // If the lock counts its lease from the reply instead of the request, this delay makes its
     // deadline late. The delay must stay below the client's timeouts.
     const model::Delay late{.by = std::min(percent(3), Ms(100)), .direction = Direction::to_client};
-    add(Row::slow_network, "slow grant", workload({holder(120), waiter(25, percent(60))}),
+    add("slow grant", workload({holder(120), waiter(25, percent(60))}),
         on_masters(late, "A", {.at = Ms()}));
 
     // A minority fails for good while A holds the lock.
@@ -198,21 +167,20 @@ class Situations : TrialParts {
       const Faults faults = on_minority(on_masters(failure, "", held_));
       Workload load = workload({extending(holder(has_watchdog ? 150 : 90), 1), waiter(50)});
       load.clients.push_back(poller("N", 4 * long_wait, percent(10), 1));
-      if (!faults.empty()) add(Row::minority, name, load, faults);
+      if (!faults.empty()) add(name, load, faults);
     }
   }
 
   // Adds trials in which A loses the lock or crashes. What A leaves behind must harm nobody.
   void add_former_holders() {
-    add(Row::client_crash, "crash after a long hold",
-        workload({extending(holder(900), 26), waiter(25, percent(800))}),
+    add("crash after a long hold", workload({extending(holder(900), 26), waiter(25, percent(800))}),
         {on_process(model::Crash{}, "A", at_hit("A", Failpoint::acquired, 1, percent(800)))});
 
     const FaultSpec pause = on_process(model::Pause{}, "A", held_, percent(200));
     const ClientSpec unaware = extending(holder(500), 9);
-    add(Row::gc_pause, "another client locks and unlocks during a pause",
+    add("another client locks and unlocks during a pause",
         workload({unaware, waiter(10, percent(150))}), {pause});
-    add(Row::none, "successor crashes",
+    add("successor crashes",
         workload(
             {unaware, waiter(90, percent(150)), client("C", percent(220), long_wait, percent(10))}),
         {pause, on_process(model::Crash{}, "B", {.at = percent(215)})});
@@ -228,7 +196,7 @@ class Situations : TrialParts {
       crashes.push_back(on_process(model::Crash{}, name,
                                    at_hit(name.c_str(), Failpoint::acquired, 1, percent(10))));
     }
-    add(Row::none, "all holders crash", workload({holder(50), waiter(25)}), crashes);
+    add("all holders crash", workload({holder(50), waiter(25)}), crashes);
   }
 
   // A server evicts one of the lock's keys and keeps the others. C comes after A's release.
@@ -242,7 +210,7 @@ class Situations : TrialParts {
     const std::vector<std::string> keys = run.used_keys();
     for (const std::string& evicted : keys | std::views::take(kMostKeys)) {
       if (history::token_text(evicted) != evicted) continue;  // A file cannot name a binary key.
-      add(Row::lost_key, "one key evicted",
+      add("one key evicted",
           workload({holder(50), waiter(75), client("C", percent(60), {}, percent(10))}),
           on_masters(model::Evict{evicted}, "", held_));
     }
@@ -253,8 +221,7 @@ class Situations : TrialParts {
     if (masters.size() > 1) {
       std::vector<std::string> minority{"A"};
       minority.insert(minority.end(), masters.end() - (std::ssize(masters) - 1) / 2, masters.end());
-      add(Row::split_brain, "split between the masters",
-          workload({holder_for(percent(350), long_wait), waiter(75)}),
+      add("split between the masters", workload({holder_for(percent(350), long_wait), waiter(75)}),
           {split_off(minority, held_, 3 * ttl)});
     }
 
@@ -265,7 +232,7 @@ class Situations : TrialParts {
     if (replicas.empty()) return;
 
     // The replica is cut off after A's warm-up, so it misses A's second acquire.
-    add(Row::slow_network, "lagging replica",
+    add("lagging replica",
         workload(
             {warmed_up(client("A", {}, {}, percent(25))), waiter(25, kAfterWarmUp + percent(25))}),
         {cut_off(replicas.front(), kAfterWarmUp + percent(50))});
@@ -279,18 +246,12 @@ class Situations : TrialParts {
   }
 
   // Adds a trial whose faults make a replica take over, and end within outage_.
-  //
-  // Afterwards the servers need up to 25 s to agree and to resync, and how long depends on the
-  // phases of their timers. That would swamp the time for which the lock is unused. So all callers
-  // are done before the outage ends, and the epilogue begins after the recovery.
-  void add_failover(Row row, const std::string& name, const ClientSpec& holder,
-                    const Faults& faults) {
+  // The callers are done by then, and the epilogue begins after the servers have recovered.
+  void add_failover(const std::string& name, const ClientSpec& holder, const Faults& faults) {
     const ClientSpec rival = client("B", kAfterWarmUp + percent(25), takeover_, percent(75));
     const Workload load = workload({holder, rival}, outage_);
 
-    // A Redlock's other masters go on without the failover.
-    add(masters.size() > 1 ? Row::minority : row, name, load, faults).needs_failover =
-        masters.size() == 1;
+    add(name, load, faults);
     // The length of an election is luck, and a split vote can postpone it by minutes.
     if (failover_ms(scenario) > 0) add_other_seeds();
   }
@@ -312,13 +273,12 @@ class Situations : TrialParts {
     Faults lost = cut_off(replicas, kAfterWarmUp + length);
     lost.insert(lost.end(),
                 {on_process(model::Crash{}, master, unreplicated_), promote(unreplicated_)});
-    add_failover(Row::lost_replication, "lost replication", unreplicated_turns(), lost);
+    add_failover("lost replication", unreplicated_turns(), lost);
 
     // The old master stays up, and so do its other replicas.
-    add_failover(replicas.size() > 1 ? Row::stale_replica : Row::lost_replication, "failover",
-                 unreplicated_turns(),
+    add_failover("failover", unreplicated_turns(),
                  {cut_off(replicas.front(), kAfterWarmUp + length), promote(unreplicated_)});
-    add_failover(Row::split_brain, "split during a hold", holder_for(takeover_, long_wait),
+    add_failover("split during a hold", holder_for(takeover_, long_wait),
                  {split_off({"A", master}, held_, length), promote(delayed(held_, Ms(1)))});
   }
 
@@ -329,16 +289,16 @@ class Situations : TrialParts {
                                 const Trigger& when) {
       model::Promote promote{.name_moves_after = delay};
       add_failover(
-          Row::name_moves, "name leaves a dead master " + phase, holder,
+          "name leaves a dead master " + phase, holder,
           {on_process(model::Crash{}, masters.front(), when), on_process(promote, replica, when)});
 
       // B starts anew before its first call, so that only A stays connected to the old master.
-      add_failover(Row::name_moves, "name leaves a writable master " + phase, holder,
+      add_failover("name leaves a writable master " + phase, holder,
                    {on_process(promote, replica, when),
                     on_process(model::Crash{.restart_after = 2 * delay}, "B", when)});
 
       promote.old_master_demoted_after = Duration();
-      add_failover(Row::name_moves, "name leaves a demoted master " + phase, holder,
+      add_failover("name leaves a demoted master " + phase, holder,
                    {on_process(promote, replica, when)});
     };
 
@@ -354,7 +314,7 @@ class Situations : TrialParts {
 
     Faults lost = cut_off(replicas, outage_);
     lost.push_back(on_process(model::Crash{.restart_after = outage_}, master, unreplicated_));
-    add_failover(Row::lost_replication, "lost replication", unreplicated_turns(), lost);
+    add_failover("lost replication", unreplicated_turns(), lost);
 
     // The time of the failover is unknown, so A holds the lock again and again.
     const auto rounds = static_cast<int>(std::min<std::int64_t>(failover / percent(75) + 2, 100));
@@ -363,23 +323,23 @@ class Situations : TrialParts {
       turn.steps = {{.kind = Step::Kind::repeat, .times = rounds, .steps = turn.steps}};
       return warmed_up(turn);
     };
-    add_failover(Row::split_brain, "split between holds", looping(percent(25)),
+    add_failover("split between holds", looping(percent(25)),
                  {split_off({"A", master}, after_warm_up_, outage_)});
 
     // The replicas have A's key, but none of its renewals.
     if (has_watchdog) {
-      add_failover(Row::split_brain, "split during a hold", holder_for(takeover_, long_wait),
+      add_failover("split during a hold", holder_for(takeover_, long_wait),
                    {split_off({"A", master}, held_, outage_)});
     }
 
     // A replica on each side satisfies WAIT and min-replicas-to-write on the old master.
     if (replicas.size() > 1) {
-      add_failover(Row::stale_replica, "split with a replica on each side", looping(percent(25)),
+      add_failover("split with a replica on each side", looping(percent(25)),
                    {split_off({"A", master, replicas.front()}, after_warm_up_, outage_)});
     }
 
-    // These callers wait through the servers' recovery, so their times do not enter the table.
-    add(Row::none, "failover", workload({looping(long_wait), waiter(75, kAfterWarmUp)}),
+    // These callers wait through the servers' recovery.
+    add("failover", workload({looping(long_wait), waiter(75, kAfterWarmUp)}),
         {split_off({master}, after_warm_up_, failover + 2 * ttl)});
 
     // A has talked only to the old master. A acquires again after Sentinel has made that server a
@@ -389,8 +349,7 @@ class Situations : TrialParts {
     Workload returning =
         workload({warmed_up(client("A", settled, long_wait, percent(10))), waiter(10)});
     returning.until_ms += settled.count();
-    add(Row::none, "return after a failover", returning,
-        {split_off({master}, after_warm_up_, failover)});
+    add("return after a failover", returning, {split_off({master}, after_warm_up_, failover)});
   }
 
   // Returns a fault that holds back the replication to `replica`, from after the warm-up.
@@ -418,17 +377,16 @@ class Situations : TrialParts {
 
   // Adds the worst case of each fault on a holder. The faults at sites reach these only by luck.
   void add_faults_on_holder() {
-    add(Row::short_pause, "short pause of a holder",
-        contended({holder_for(percent(150), long_wait), waiter(75)}),
+    add("short pause of a holder", contended({holder_for(percent(150), long_wait), waiter(75)}),
         {on_process(model::Pause{}, "A", held_, percent(50))});
-    add(Row::gc_pause, "long pause of a holder", contended({holder(50), waiter(75)}),
+    add("long pause of a holder", contended({holder(50), waiter(75)}),
         {on_process(model::Pause{}, "A", held_, percent(130))});
 
     // A has just checked its lease, so only the resource can stop its write. That write comes
     // between B's read and B's write.
     if (resource != nullptr) {
       add_healing(
-          Row::gc_pause, "pause before a write", holder(10),
+          "pause before a write", holder(10),
           {on_process(model::Pause{}, "A", at_hit("A", Failpoint::before_write, 1), percent(400))});
     }
 
@@ -437,29 +395,10 @@ class Situations : TrialParts {
     const auto on_link = [&](const model::Partition& partition) {
       return on_masters(partition, "A", held_, percent(300));
     };
-    add(Row::outage, "long partition of a holder", load, on_link({PartitionMode::buffer}));
+    add("long partition of a holder", load, on_link({PartitionMode::buffer}));
     if (!has_watchdog) return;
-    add(Row::slow_network, "late replies to a holder", load,
-        on_link({PartitionMode::buffer, Direction::to_client}));
-    add(Row::slow_network, "late requests of a holder", load, on_link({PartitionMode::stall}));
-  }
-
-  // Adds a short pause at the time when A's key has the least time left. The faults at sites come
-  // only after a renewal has been sent. B asks just after the key would expire, and then waits.
-  void add_pause_before_renewal() {
-    if (!has_watchdog) return;
-    const auto gap = longest_renewal_gap(scenario, holder(300), percent(150));
-    if (!gap) return;
-
-    const Ms margin = percent(2);  // For the renewal's way to the server, and for jitter.
-    const Ms before_renewal = std::chrono::floor<Ms>(gap->end) - margin;
-    if (before_renewal <= Ms()) return;
-    const Ms expiry = std::chrono::ceil<Ms>(gap->begin) + percent(100);
-    add(Row::short_pause, "short pause before a renewal",
-        contended({client("A", {}, long_wait, expiry + percent(50)),
-                   client("B", expiry + margin, long_wait, percent(75))}),
-        {on_process(model::Pause{}, "A", at_hit("A", Failpoint::acquired, 1, before_renewal),
-                    percent(50))});
+    add("late replies to a holder", load, on_link({PartitionMode::buffer, Direction::to_client}));
+    add("late requests of a holder", load, on_link({PartitionMode::stall}));
   }
 
   // Adds trials in which an attempt succeeds after A may have given up on it. Its key then keeps B
@@ -467,14 +406,13 @@ class Situations : TrialParts {
   void add_abandoned_attempts() {
     const Duration stall = kAfterWarmUp / 2 + percent(130);
     const ClientSpec latecomer = waiter(90, kAfterWarmUp + percent(110));
-    add(Row::slow_network, "late request for a free lock",
-        contended({warmed_up(holder(10)), latecomer}),
+    add("late request for a free lock", contended({warmed_up(holder(10)), latecomer}),
         on_masters(model::Partition{PartitionMode::stall}, "A", after_warm_up_, stall));
 
     // When A resumes, the seed decides whether it sees the reply or its timeout first. A driver's
     // own event loop decides that instead, and the faults at its sites cover it.
     if (!claims.records_requests) return;
-    add(Row::short_pause, "pause before a grant's reply",
+    add("pause before a grant's reply",
         contended({warmed_up(holder(25)), waiter(90, kAfterWarmUp)}),
         {on_process(model::Pause{}, "A", at_command("A", 2), percent(50))});
     add_other_seeds();
@@ -488,10 +426,8 @@ class Situations : TrialParts {
       const model::Crash power_loss{.power_loss = true,
                                     .restart_after = std::chrono::microseconds(1)};
       const Trigger granted = at_hit("A", Failpoint::acquired, grant);
-      add(Row::restart, "restart during a hold", workload(clients),
-          on_masters(model::Restart{}, "", granted));
-      add(Row::power_loss, "power loss during a hold", workload(clients),
-          on_masters(power_loss, "", granted));
+      add("restart during a hold", workload(clients), on_masters(model::Restart{}, "", granted));
+      add("power loss during a hold", workload(clients), on_masters(power_loss, "", granted));
     };
 
     // A holder that finished before the servers grant locks again would hide its loss.
@@ -513,7 +449,7 @@ class Situations : TrialParts {
     const Ms half = std::min(percent(2), Ms(100));  // 2 * half is less than a request timeout.
     const ClientSpec late = client("B", percent(25) - half, long_wait, percent(25));
     for (const std::size_t nth : {1U, 2U}) {
-      add(Row::short_pause, "pause around a release", workload({holder(25), late}),
+      add("pause around a release", workload({holder(25), late}),
           {on_process(model::Pause{}, "B", at_command("B", nth), 2 * half + Ms(1))});
     }
 
@@ -521,7 +457,7 @@ class Situations : TrialParts {
     // already holds the lock through a new connection.
     for (const std::size_t nth : {std::size_t{1}, masters.size() + 1}) {
       add_healing(
-          Row::slow_network, "stall that heals during a hold", holder(50),
+          "stall that heals during a hold", holder(50),
           on_masters(model::Partition{PartitionMode::stall}, "B", at_command("B", nth), long_wait));
     }
   }
@@ -551,10 +487,9 @@ class Situations : TrialParts {
     Workload load = workload({{.name = "A", .steps = steps}});
     load.until_ms += to_ms(2 * outage + Duration(check::kLongestRecovery));
 
-    add(Row::outage, "long outage", load,
+    add("long outage", load,
         on_masters(model::Partition{PartitionMode::refuse}, "A", after_warm_up_, outage));
-    add(Row::outage, "many errors", load,
-        on_masters(rejected_writes(), "A", after_warm_up_, outage));
+    add("many errors", load, on_masters(rejected_writes(), "A", after_warm_up_, outage));
   }
 
   void add_wrong_clocks() {
@@ -562,19 +497,18 @@ class Situations : TrialParts {
 
     // A's key expires after two thirds of its TTL, unless a watchdog renews it before that.
     const ClockChange fast{.mode = ClockChange::Mode::drift, .rate_ppm = 500'000};
-    add(Row::clock_drift, "server clock runs fast",
+    add("server clock runs fast",
         workload({holder_for(percent(200), long_wait),
                   client("B", percent(75), long_wait, percent(25))}),
         on_masters(fast, "", {.at = Ms()}));
 
     const Workload pair = workload({holder(75), waiter(25)});
-    add(Row::clock_jump, "server clock jumps ahead", pair,
-        on_masters(ClockChange{.step = ttl}, "", held_));
-    add(Row::client_clock, "holder's clock stops", pair,
+    add("server clock jumps ahead", pair, on_masters(ClockChange{.step = ttl}, "", held_));
+    add("holder's clock stops", pair,
         {on_process(ClockChange{ClockChange::Mode::freeze}, "A", held_, percent(150))});
-    add(Row::client_clock, "holder's clock jumps back", workload({holder(150), waiter(25)}),
+    add("holder's clock jumps back", workload({holder(150), waiter(25)}),
         {on_process(ClockChange{.step = -ttl}, "A", at_command("A", 1))});
-    add(Row::client_clock, "clock jumps during a wait", pair,
+    add("clock jumps during a wait", pair,
         {on_process(ClockChange{.step = 2 * long_wait}, "B", {.at = percent(40)})});
   }
 

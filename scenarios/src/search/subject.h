@@ -11,7 +11,6 @@
 
 #include "reports/check/finding_name.h"
 #include "scenarios/src/model/model.h"
-#include "scenarios/src/search/rows.h"
 #include "scenarios/src/search/workload.h"
 
 namespace holdfast::search {
@@ -45,11 +44,8 @@ struct PlannedTrial {
   // If set, fills in the parts of the trial that need a simulation. It is called only when the
   // trial is due, so a search that stops early saves that work.
   std::function<void(PlannedTrial&)> complete = {};
-  bool is_large = false;  // Shrinking it may take as many runs as for a random trial.
-  Row row = Row::none;
-  bool needs_failover = false;   // Its faults have done their work only if a replica is promoted.
-  bool is_row_filtered = false;  // The filter has removed other trials of its row.
-  std::string exercise = {};     // For an application's first trial, what its programs did.
+  bool is_large = false;      // Shrinking it may take as many runs as for a random trial.
+  std::string exercise = {};  // For an application's first trial, what its programs did.
 
   // Returns the trial as it is to be run. Throws like SimRun::run().
   PlannedTrial completed() const {

@@ -70,6 +70,27 @@ TEST(UnusedTime, ExcludesAFaultInProgress) {
             2.5);
 }
 
+TEST(UnusedTime, ExcludesMessagesThatAFaultStillHoldsUp) {
+  const char* const late_release = R"({ "delay": ["A", "n1"], "by": "1500ms",
+                                        "direction": "to_server", "at": "3.9s", "for": "200ms" })";
+  EXPECT_LT(unused_seconds(behind_holder(kWaits, late_release)), 0.2);
+}
+
+TEST(UnusedTime, IncludesAFailoverUnlessTheWaiterIsCutOffFromTheNewMaster) {
+  const auto seconds_with = [](const char* sides) {
+    const std::string text = fmt::format(
+        R"({{ "servers": {{ "n1": {{}}, "n2": {{ "replica_of": "n1" }} }}, "lock": {{}},
+              "clients": {{ "B": [ {{ "sleep": "1s" }}, {} ] }},
+              "faults": [ {{ "partition": {}, "mode": "refuse", "at": "500ms", "for": "20s" }},
+                          {{ "promote": "n2", "at": "6s" }} ] }})",
+        kWaits, sides);
+    const auto scenario = std::get<model::Scenario>(model::parse_text(text, "split.json"));
+    return static_cast<double>(simulated::SimRun(scenario).run(1).measured.unused) / 1e9;
+  };
+  EXPECT_NEAR(seconds_with(R"([["n1"], ["B", "n2"]])"), 5.5, 0.5);
+  EXPECT_LT(seconds_with(R"([["B"], ["n1", "n2"]])"), 2.5);
+}
+
 TEST(UnusedTime, CallerThatRetriesWantsTheLockFromItsFirstRefusal) {
   const auto tries = [](const char* pause) {
     return fmt::format(R"({{ "repeat": 100, "steps": [

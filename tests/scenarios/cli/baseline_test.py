@@ -1,4 +1,4 @@
-"""Tests the table of `holdfast test`, its evidence, and its comparison with a baseline.
+"""Tests the evidence of a table, and its comparison with a baseline.
 
 usage: baseline_test.py HOLDFAST [TEST...]
 """
@@ -8,53 +8,16 @@ import re
 import shutil
 import signal
 import unittest
+import unittest.mock
 from pathlib import Path
 from xml.etree import ElementTree
 
-from project import Project
-
-HERE = Path(__file__).resolve().parent
-CI_PAGE = (HERE.parents[2] / "scenarios/docs/ci.md").read_text()
-PROTECTED = re.search(r"```jsonc\n(.*?)```", CI_PAGE, re.S)[1]  # The built-in lock on Sentinel.
-ONE_SERVER = {"n1": {}}
-PLAIN = {"servers": ONE_SERVER, "lock": {"protocol": "set-nx-px", "ttl": "10s"}}
-FENCED = {"servers": ONE_SERVER, "lock": {"ttl": "2s", "fencing": True}}
-REPLICATED = {"n1": {}, "n2": {"replica_of": "n1"}}
-BASELINE = "mylock.baseline.json"
+from lock_project import (BASELINE, CI_PAGE, DURABLE, FENCED, FIXED_LEASE, HERE, ONE_SERVER, PLAIN, PROTECTED, REPLICATED,
+                          Locks, with_lock)
+from project import ENVIRONMENT
 
 
-def with_lock(file, **settings):
-    return file | {"lock": file["lock"] | settings}
-
-
-class Locks(Project):
-    def record(self, lock):
-        self.write("mylock.json", lock)
-        return self.holdfast("test mylock.json --update")
-
-    def table(self, search=0):
-        """Returns the rows of the last test by name."""
-        rows = json.loads(self.read("reports-out/test/findings.json"))["searches"][search]["table"]
-        return {row["row"]: row for row in rows}
-
-    def rows_that_are(self, change):
-        return {name for name, row in self.table().items() if row["change"] == change}
-
-    def assert_worse(self, lock, row, *phrases, options=()):
-        """Expects the lock file to fail in this row, without a bug."""
-        self.write("mylock.json", lock)
-        log = self.holdfast("test mylock.json", *options, status=1)
-        self.assertIn(row, self.rows_that_are("worse"), log)
-        self.assertNotIn("BUG", log)
-        for phrase in (f"WORSE: {row}\n", *phrases):
-            self.assertIn(phrase, log)
-        return log
-
-    def edit_baseline(self, edit):
-        baseline = json.loads(self.read(BASELINE))
-        edit(baseline)
-        self.write(BASELINE, baseline)
-
+class TwinLocks(Locks):
     def record_correct_twin(self, name):
         """Returns the lock file of the broken twin."""
         shutil.copy(HERE / f"twins/{name}.py", self.work)
@@ -62,9 +25,9 @@ class Locks(Project):
         self.record(twin)
         return with_lock(twin, options={"broken": True})
 
-    def assert_separates_twins(self, name, row, faults):
+    def assert_separates_twins(self, name, row):
         self.assert_worse(self.record_correct_twin(name), row, "lock.options.broken: false -> true",
-                          options=faults.split())
+                          options=["--row", row])
 
 
 # A and B both wait behind X. B is briefly paused, so that A is served first, and A then writes too late.
@@ -84,13 +47,13 @@ QUEUED_STALE_WRITE = {
 }
 
 
-class Cases(Locks):
+class Cases(TwinLocks):
     def test_tables_side_by_side_tell_a_bare_del_from_a_correct_lock(self):
         self.write("bare-del.json", with_lock(PLAIN, protocol="bare-del"))
         self.write("correct.json", PLAIN)
         log = self.holdfast("test bare-del.json correct.json", status=1)
-        self.assertRegex(log, r"\n +bare-del.json \(TTL 10 s\) +correct.json \(TTL 10 s\)\n")
-        self.assertRegex(log, r"\nGC pause +yes +damaged +[\d.]+ s +bug +yes +damaged +[\d.]+ s\n")
+        self.assertRegex(log, r"\n +bare-del.json: .* +correct.json: jobs of up to 5 s, TTL 10 s\n")
+        self.assertRegex(log, r"\noutage +up to [\d.]+ s +data damaged +[\d.]+ s +bug +yes +[\d.]+ s\n")
         self.assertFalse(any(row["bug"] for row in self.table(1).values()))
 
     def test_stale_write_of_a_driver_is_seen_if_the_rival_was_already_waiting(self):
@@ -114,30 +77,12 @@ class Cases(Locks):
         self.holdfast("run late.json")
 
     def test_lock_that_takes_its_own_key_for_a_rivals_is_worse(self):
-        self.assert_separates_twins("own_key", "lost reply", "--faults drop_reply")
-        self.assertAlmostEqual(self.table()["lost reply"]["unused"], 5, delta=0.5)  # The TTL.
-
-    def test_watchdog_that_renews_after_half_the_ttl_does_not_survive_a_short_pause(self):
-        driver = HERE.parents[1] / "drivers/verdicts/locks/shared_state.py"
-        often = {"servers": ONE_SERVER, "lock": {"driver": str(driver), "ttl": "2s", "watchdog": True}}
-        for lock, two_holders in ((often, False), (with_lock(often, options={"mistake": "renews-rarely"}), True)):
-            self.write("mylock.json", lock)
-            self.holdfast("test mylock.json --faults pause --max-faults 1")
-            self.assertEqual(self.table()["short pause"]["two_holders"], two_holders)
-
-    def test_holder_that_stops_on_loss_can_write_before_it_learns_of_the_loss(self):
-        for fencing, data in ((False, "damaged"), (True, "protected")):
-            self.write("mylock.json", with_lock(FENCED, fencing=fencing) | {"abort_on_loss": True})
-            self.holdfast("test mylock.json --faults clock")
-            self.assertEqual(self.table()["clock jump"]["data"], data)
-
-    def test_rejected_release_leaves_the_lock_unused_for_a_whole_ttl(self):
-        self.record(PLAIN)
-        self.assertAlmostEqual(self.table()["server errors"]["unused"], 10, delta=0.3)
+        self.assert_separates_twins("own_key", "dropped reply")
+        self.assertAlmostEqual(self.table()["dropped reply"]["unused"], 5, delta=0.5)  # The TTL.
 
     def test_row_that_no_longer_applies_is_worse(self):
         self.record(FENCED | {"servers": REPLICATED})
-        log = self.assert_worse(FENCED, "lost replication", "no longer applies", 'servers.n2.replica_of: "n1" -> not set')
+        log = self.assert_worse(FENCED, "failover", "no longer applies", 'servers.n2.replica_of: "n1" -> not set')
         self.assertRegex(log, r"\nsplit brain +not tested +WORSE\n")
 
         self.record(FENCED)
@@ -147,21 +92,22 @@ class Cases(Locks):
 class Protections(Locks):
     """Each test takes one protection from the lock of ci.md. The log must name the setting."""
 
-    def assert_guarded(self, edits, row, *phrases, lock=PROTECTED):
+    def assert_guarded(self, edits, row, *phrases, lock=PROTECTED, only_row=True):
         self.record(lock)
         weaker = lock
         for old, new in edits.items():
             weaker = weaker.replace(old, new)
-        return self.assert_worse(weaker, row, *phrases)
+        return self.assert_worse(weaker, row, *phrases, options=["--row", row] if only_row else [])
 
     def test_fencing(self):
-        log = self.assert_guarded({'"fencing": true': '"fencing": false'}, "GC pause", "lock.fencing: true -> false")
+        log = self.assert_guarded({'"fencing": true': '"fencing": false'}, "pause", "lock.fencing: true -> false",
+                                  only_row=False)
         shown = re.search(r"\$ holdfast test\n(.*?)```", CI_PAGE, re.S)[1]
         for part in shown.split("...\n"):
             self.assertIn(part, log)
 
     def test_fencing_of_reads(self):
-        self.assert_guarded({'"lock":': '"guarded": { "data": { "fencing": "writes" } }, "lock":'}, "GC pause",
+        self.assert_guarded({'"lock":': '"guarded": { "data": { "fencing": "writes" } }, "lock":'}, "pause",
                             'guarded.data.fencing: true -> "writes"')
 
     def test_wait(self):
@@ -172,10 +118,10 @@ class Protections(Locks):
                             "lock.confirm_renewals: not set -> false")
 
     def test_watchdog(self):
-        self.assert_guarded({'"watchdog": true': '"watchdog": false'}, "clock drift", "lock.watchdog: true -> false")
+        self.assert_guarded({'"watchdog": true': '"watchdog": false', '"work": "5s"': '"work": "2s"'}, "pause", "lock.watchdog: true -> false")
 
     def test_stop_on_loss(self):
-        self.assert_guarded({'"abort_on_loss": true': '"abort_on_loss": false'}, "long outage",
+        self.assert_guarded({'"abort_on_loss": true': '"abort_on_loss": false'}, "outage",
                             "abort_on_loss: true -> false")
 
     def test_fsync(self):
@@ -188,16 +134,67 @@ class Protections(Locks):
                             "split brain", "lock.replicas: 1 -> 0", 'down_after: "1s" -> "30s"')
 
 
+class Settings(Locks):
+    """Each test records a baseline, and then changes one setting."""
+
+    def test_much_shorter_ttl_with_a_watchdog_is_a_trade_off_that_fails(self):
+        lock = {"servers": DURABLE, "lock": {"ttl": "10s"}}
+        self.record(lock)
+        self.assert_worse(with_lock(lock, ttl="1s"), "pause", "This is a trade-off")
+        self.assertIn("client crash", self.rows_that_are("better"))
+
+    def test_longer_ttl_does_not_hide_a_lost_protection(self):
+        lock = {"servers": ONE_SERVER, "lock": {"ttl": "1s"}, "work": "15s"}
+        self.record(lock | {"abort_on_loss": True})
+        self.assert_worse(with_lock(lock, ttl="5s"), "outage", options=["--row", "outage"])
+
+    def test_much_longer_ttl_fails(self):
+        self.record(FIXED_LEASE)
+        self.assert_worse(with_lock(FIXED_LEASE, ttl="30m"), "client crash", options=["--row", "client crash"])
+
+    def test_much_longer_retry_delay_fails(self):
+        self.record(FIXED_LEASE)
+        self.assert_worse(with_lock(FIXED_LEASE, retry="5s"), "no fault")
+
+    def test_slower_failover_fails(self):
+        self.record(PROTECTED)
+        self.assert_worse(PROTECTED.replace('"down_after": "1s"', '"down_after": "30s"'), "failover",
+                          options=["--row", "failover"])
+        self.assertGreater(self.table()["failover"]["unused"], 30)
+
+    def test_fencing_counter_that_can_be_lost_fails(self):
+        self.record(FENCED | {"abort_on_loss": True})
+        self.assert_worse(with_lock(FENCED, fencing_clock=False) | {"abort_on_loss": True}, "eviction")
+
+    def test_removing_wait_fails_although_the_holder_stops_on_a_loss(self):
+        servers = DURABLE | {"n2": {"persistence": "aof_always", "replica_of": "n1"}}
+        lock = {"servers": servers, "lock": {"ttl": "30s", "replicas": 1}, "abort_on_loss": True}
+        self.record(lock)
+        self.assert_worse(with_lock(lock, replicas=0), "split brain", "WORSE: name moves", "WORSE: failover")
+
+    def test_watchdog_and_fencing_pass(self):
+        for stops in False, True:
+            self.record({"servers": DURABLE, "lock": FIXED_LEASE["lock"], "abort_on_loss": stops})
+            for setting in "lock.watchdog=true", "lock.fencing=true":
+                self.holdfast("test --row all --set", setting)
+
+    def test_similar_retry_delays_pass(self):
+        for recorded in 150, 300:
+            self.record({"servers": DURABLE, "lock": {"ttl": "10s", "watchdog": False, "retry": f"{recorded}ms"}})
+            for retry in 150, 200, 250, 300:
+                self.holdfast(f"test --row all --set lock.retry={retry}ms")
+
+
 class Rules(Locks):
     def test_harm_fails_only_against_a_baseline(self):
         self.write("mylock.json", PLAIN)
-        self.assertRegex(self.holdfast("test"), r"\nGC pause +yes +damaged")
+        self.assertRegex(self.holdfast("test"), r"\neviction +no +data damaged")
         self.assertFalse((self.work / BASELINE).exists())
 
     def test_update_is_repeatable_and_folders_skip_its_files(self):
         self.record(PLAIN)
         recorded = self.read(BASELINE)
-        self.assertIn('\n    "GC pause": { "two_holders": true, "data": "damaged", "unused": "', recorded)
+        self.assertIn('\n    "eviction": { "one_holder": false, "data": "damaged", "unused": "', recorded)
         self.assertIn("No result is worse", self.holdfast("test --update --jobs 3"))
         self.assertEqual(self.read(BASELINE), recorded)
         self.assertEqual(self.holdfast("list --files ."), "test mylock.json\n")
@@ -207,18 +204,42 @@ class Rules(Locks):
         self.record(with_lock(FENCED, fencing=False))
         self.write("mylock.json", FENCED | {"servers": REPLICATED})
         log = self.holdfast("test")
-        self.assertRegex(log, r"\nGC pause +yes +damaged -> protected .* better\n")
-        self.assertIn("Not yet in the baseline: lost replication, split brain and name moves.\nRecord the new results", log)
+        self.assertRegex(log, r"\neviction +no +data damaged -> protected .* better\n")
+        self.assertIn("Not yet in the baseline: failover, split brain and name moves.\nRecord the new results", log)
 
-    def test_time_is_worse_only_beyond_a_quarter_of_the_ttl(self):
-        self.record(PLAIN)
-        crash = self.table()["client crash"]["unused"]
-        for ttl, before, status in [(10, crash - 2.4, 0), (10, crash - 2.7, 1), (5, crash / 2, 0), (5, crash / 2 - 1.5, 1),
-                                    (20, crash, 0), (20, crash - 5.5, 1)]:
-            with self.subTest(ttl=ttl, before=before):
-                self.edit_baseline(lambda file: file.update(ttl=f"{ttl}s"))
-                self.edit_baseline(lambda file: file["rows"]["client crash"].update(unused=f"{before:.2f}s"))
-                self.holdfast("test --faults crash", status=status)
+    def test_figure_is_worse_only_beyond_the_resolution_but_every_change_is_shown(self):
+        self.record(PLAIN)  # A crash blocks for about 10.2 s, and the lock tolerates a pause of almost 5 s.
+        for row, cell, before, status in [("client crash", "unused", 9, 0), ("client crash", "unused", 8, 1),
+                                          ("pause", "one_holder", 5.2, 0), ("pause", "one_holder", 5.4, 1)]:
+            with self.subTest(row=row, before=before):
+                self.edit_baseline(lambda file: file["rows"][row].update({cell: f"{before}s"}))
+                self.assertIn(f" {before} s -> ", self.holdfast("test --row", row, status=status))
+
+    def test_missing_baseline_is_stated_and_fails_in_ci(self):
+        self.write("mylock.json", PLAIN)
+        self.assertIn("Nothing was compared", self.holdfast("test"))
+        with unittest.mock.patch.dict(ENVIRONMENT, CI="true"):
+            self.holdfast("test", status=1)
+            for report in "junit.xml", "report.md", "annotations.txt", "index.html":
+                self.assertIn("there is no baseline", self.read("reports-out/test/" + report))
+            self.assertIn("<failure", self.read("reports-out/test/junit.xml"))
+
+            self.holdfast("test --set max_unused=1m")
+            self.holdfast("test --set max_unused=1m --max-faults 0", status=1)
+            self.holdfast("test --update")
+            self.holdfast("test")
+
+    def test_baseline_of_0_7_0_is_one_error(self):
+        self.write("mylock.json", PLAIN)
+        self.write(BASELINE, {"holdfast_baseline": 1, "ttl": "10s", "rows": {"GC pause": {"two_holders": True}}})
+        self.assertRegex(self.holdfast("test", status=2), rf"\A{BASELINE}:1:\d+: .*0\.7\.0.*--update\n\Z")
+        self.holdfast("test --update")
+
+    def test_update_keeps_the_baseline_of_another_tool(self):
+        self.write("mylock.json", PLAIN)
+        self.write(BASELINE, "[1]")
+        self.holdfast("test --update", status=2)
+        self.assertEqual(self.read(BASELINE), "[1]")
 
     def test_update_accepts_a_worse_result_but_no_bug(self):
         self.record(PLAIN)
@@ -229,13 +250,13 @@ class Rules(Locks):
         self.assertEqual(self.read(BASELINE), recorded)
 
         self.record(broken | {"accept": {"deleted-by-non-owner": "known"}})
-        self.assertTrue(json.loads(self.read(BASELINE))["rows"]["slow network"]["two_holders"])
+        self.assertNotEqual(json.loads(self.read(BASELINE))["rows"]["outage"]["one_holder"], True)
         self.write("mylock.json", broken)
         self.assertIn("BUG: deleted-by-non-owner", self.holdfast("test", status=1))
 
     def test_update_refuses_part_of_a_test(self):
         self.write("mylock.json", PLAIN)
-        for option in "--faults=pause", "--max-faults=1", "--set=lock.ttl=5s":
+        for option in "--faults=pause", "--max-faults=1", "--set=lock.ttl=5s", "--row=pause":
             self.assertIn("remove " + option.split("=")[0], self.holdfast("test --update", option, status=2))
         self.assertIn("the test is incomplete", self.holdfast("test --update --budget 20runs", status=1))
 
@@ -256,23 +277,23 @@ class Rules(Locks):
         self.record(FENCED)
         self.write("mylock.json", with_lock(FENCED, fencing=False))
         self.holdfast("test --faults drop_reply")
-        self.assertNotIn("GC pause", self.table())
+        self.assertNotIn("pause", self.table())
         self.holdfast("test --faults pause", status=1)
 
     def test_row_with_filtered_runs_does_not_count_as_better(self):
-        # A minority also fails in other ways than by lost replies, and these runs cannot rule out their harm.
+        # A minority also fails in other ways than by a crash, and these runs cannot rule out their harm.
         self.record({"servers": {"n1": {}, "n2": {}, "n3": {}}, "lock": {"algorithm": "redlock", "ttl": "2s"}})
-        self.assertRegex(self.holdfast("test --faults drop_reply"), r"\nminority fails .* partly tested\n")
+        self.assertRegex(self.holdfast("test --faults crash"), r"\nminority outage .* partly tested\n")
         self.assertEqual(self.rows_that_are("better"), set())
 
     def test_every_resource_needs_its_fencing(self):
         guarded = {"orders": {"fencing": True}, "stock": {"fencing": True, "start": 5, "checked_by": ["oversold"]}}
         self.record(FENCED | {"guarded": guarded})
-        self.assertEqual(self.table()["GC pause"]["data"], "protected")
+        self.assertEqual(self.table()["pause"]["data"], "protected")
         for name, resource in guarded.items():
-            self.assert_worse(FENCED | {"guarded": guarded | {name: resource | {"fencing": False}}}, "GC pause",
+            self.assert_worse(FENCED | {"guarded": guarded | {name: resource | {"fencing": False}}}, "pause",
                               f"guarded.{name}.fencing: true -> false", options=["--faults", "pause"])
-            self.holdfast("run reports-out/test/mylock.evidence/gc-pause.json")
+            self.holdfast("run reports-out/test/mylock.evidence/pause.json")
 
     def test_much_shorter_ttl_hides_no_stall(self):
         self.record(with_lock(PLAIN, ttl="30s"))
@@ -281,7 +302,7 @@ class Rules(Locks):
 
     def test_lock_that_refuses_callers_keeps_the_data_safe(self):
         self.record({"servers": REPLICATED, "lock": {"ttl": "2s", "replicas": 1}})
-        self.assertEqual(self.table()["lost replication"]["data"], "safe")
+        self.assertEqual(self.table()["failover"]["data"], "safe")
 
     def test_renamed_lock_file_does_not_lose_its_baseline(self):
         self.record(PLAIN)
@@ -318,16 +339,16 @@ class Rules(Locks):
         self.record(FENCED)
         self.edit_baseline(lambda file: file["versions"].update(Holdfast="0.0.1"))
         self.holdfast("test")
-        self.assert_worse(with_lock(FENCED, fencing=False) | {"servers": {"n1": {"version": "7.2"}}}, "GC pause",
+        self.assert_worse(with_lock(FENCED, fencing=False) | {"servers": {"n1": {"version": "7.2"}}}, "pause",
                           'Holdfast: "0.0.1" -> ', '"Redis 8.0" -> "Redis 7.2"')
 
     def test_damaged_baseline_is_one_error(self):
         self.record(PLAIN)
         recorded = self.read(BASELINE)
-        for text in ["", "[]", recorded[:200], "<<<<<<< HEAD\n" + recorded, "[" * 100_000,
-                     recorded.replace('"damaged"', '"fine"'), recorded.replace('"10s"', '"0s"'),
-                     recorded.replace('"two_holders": true, ', ""), recorded.replace('"unused": "', '"unused": "-'),
-                     recorded.replace('"holdfast_baseline": 1', '"holdfast_baseline": 2'),
+        for text in ["", '["holdfast"]', recorded[:200], "<<<<<<< HEAD\n" + recorded, "[" * 100_000 + recorded,
+                     recorded.replace('"damaged"', '"fine"'), recorded.replace('"5s"', '"0s"'), recorded.replace("pause", "nap"),
+                     recorded.replace('"one_holder": true, ', ""), recorded.replace('"unused": "', '"unused": "-'),
+                     recorded.replace('"holdfast_baseline": 2', '"holdfast_baseline": 3'),
                      json.dumps(json.loads(recorded) | {"rows": {}})]:
             with self.subTest(text[:300]):
                 self.write(BASELINE, text)
@@ -352,17 +373,20 @@ class Evidence(Locks):
     def assert_each_cell_is_shown(self):
         """Runs the scenario of each cell from another folder, and compares its measurement with the cell."""
         shutil.copytree(self.work / "reports-out/test/mylock.evidence", self.work / "kept")
-        self.holdfast("run kept --allow-exec --trace --out kept-out")
-        results = json.loads(self.read("kept-out/report.json"))["scenarios"]
-        measured = {Path(one["file"]).name: one["traces"][0]["check_result"]["measured"] for one in results}
+        measured = {}
+        for file in (self.work / "kept").iterdir():
+            seed = re.search(r"// Seed (\d+)", file.read_text())[1]
+            self.holdfast(f"run kept/{file.name} --allow-exec --trace --out kept-out --seed {seed} --seeds 1")
+            trace = json.loads(self.read("kept-out/report.json"))["scenarios"][0]["traces"][0]
+            measured[file.name] = trace["check_result"]["measured"]
 
         for name, row in self.table().items():
             with self.subTest(name):
                 holders, data, unused = (measured[Path(file).name] for file in row["evidence"])
-                self.assertEqual(holders["two_holders"], row["two_holders"])
+                self.assertEqual(holders["two_holders"], not row["one_holder"])
                 self.assertEqual(data["data"], row["data"])
                 self.assertAlmostEqual(unused["unused_ns"] / 1e9, row["unused"], delta=0.1)
-        for page in re.findall(r'<td><a href="([^"]*)"', self.read("reports-out/test/index.html")):
+        for page in re.findall(r'"><a href="([^"]*)"', self.read("reports-out/test/index.html")):
             self.assertTrue((self.work / "reports-out/test" / page).exists(), page)
 
     def test_scenarios_of_the_built_in_lock_show_their_cells(self):
@@ -374,39 +398,41 @@ class Evidence(Locks):
         self.write("mylock.json", {"servers": ONE_SERVER, "lock": {"driver": "own_key.py", "ttl": "2s"}})
         self.holdfast("test --faults pause,crash")
         self.assert_each_cell_is_shown()
-        self.assertIn("holdfast run", self.holdfast("test kept/gc-pause.json", status=2))
+        self.assertIn("holdfast run", self.holdfast("test kept/pause.json", status=2))
 
         # The file finds its driver from any working directory.
         self.work = self.work / "kept"
-        self.holdfast("run gc-pause.json --allow-exec")
+        self.holdfast("run pause.json --allow-exec")
 
     def test_reports_show_a_worse_row(self):
         self.record(FENCED)
-        log = self.assert_worse(with_lock(FENCED, fencing=False), "GC pause")
+        log = self.assert_worse(with_lock(FENCED, fencing=False), "pause")
         replay = re.search(r"replay +holdfast (.*)", log)[1]
-        self.assertIn("a lost update", self.holdfast(replay, "--out=other"))
+        shutil.rmtree(self.work / "reports-out")  # As on another machine than that of the log.
+        self.assertIn("a lost update", self.holdfast(replay, status=1))
+        self.holdfast("test", status=1)
 
         markdown = self.read("reports-out/test/report.md")
-        self.assertIn(r"| GC pause | yes | **protected -\> damaged** |", markdown)
+        self.assertIn(r"| eviction | no | **data protected -\> damaged** |", markdown)
         self.assertIn(r"lock.fencing: true -\> false", markdown)
-        self.assertIn("title=GC pause got worse", self.read("reports-out/test/annotations.txt"))
+        self.assertIn("title=WORSE%3A pause", self.read("reports-out/test/annotations.txt"))
 
         cases = {case.get("name"): case for case in ElementTree.parse(self.work / "reports-out/test/junit.xml").iter("testcase")}
         for name, row in self.table().items():
             self.assertEqual(cases[f"mylock: {name}"].find("failure") is not None, row["change"] == "worse")
 
 
-class Twins(Locks):
+class Twins(TwinLocks):
     """Each broken lock is worse than its correct twin, even if the contract finds no bug in it. Cases has one more."""
 
     def test_missed_wake_up(self):
-        self.assert_separates_twins("missed_wake_up", "short pause", "--faults pause")
+        self.assert_separates_twins("missed_wake_up", "pause")
 
     def test_redlock_that_cleans_up_where_it_was_granted(self):
-        self.assert_separates_twins("redlock_cleans_granted", "lost reply", "--faults drop_reply")
+        self.assert_separates_twins("redlock_cleans_granted", "dropped reply")
 
     def test_redlock_that_cleans_up_the_first_masters(self):
-        self.assert_separates_twins("redlock_cleans_first", "lost reply", "--faults drop_reply")
+        self.assert_separates_twins("redlock_cleans_first", "dropped reply")
 
     def test_failed_try_that_keeps_its_first_key_is_a_bug_too(self):
         self.write("mylock.json", self.record_correct_twin("two_keys"))
@@ -418,37 +444,36 @@ class Twins(Locks):
 class Stability(Locks):
     """A harmless change to a correct lock makes no cell worse."""
 
-    def assert_stable(self, lock, ttl):
+    def assert_stable(self, lock):
         self.record(lock)
-        self.holdfast(f"test --set lock.ttl={2 * ttl}s")
-        self.holdfast(f"test --set lock.ttl={ttl / 2}s")
-        self.holdfast("test --set lock.retry=100ms")
+        for retry in "150ms", "300ms":
+            self.holdfast("test --row all --set lock.retry=" + retry)
         # Other latencies change the order of events much as another seed would.
-        self.holdfast("test --set network.latency.median=170us --set network.latency.p99=1ms")
+        self.holdfast("test --row all --set network.latency.median=170us --set network.latency.p99=1ms")
 
     def test_built_in_lock_on_sentinel(self):
-        self.assert_stable(PROTECTED, 3)
+        self.assert_stable(PROTECTED)
 
     def test_built_in_redlock(self):
-        self.assert_stable({"servers": {name: {} for name in "xyz"}, "lock": {"algorithm": "redlock", "ttl": "4s"}}, 4)
+        self.assert_stable({"servers": {name: {} for name in "xyz"}, "lock": {"algorithm": "redlock", "ttl": "4s"}})
 
     def test_built_in_lock_on_a_cluster(self):
         servers = {name: {} for name in "xyz"} | {name + "r": {"replica_of": name} for name in "xyz"}
-        self.assert_stable({"servers": servers, "cluster": {"node_timeout": "1s"}, "lock": {"ttl": "10s"}}, 10)
-        self.assertTrue(self.table()["lost replication"]["two_holders"])  # The faults hit the key's shard.
+        self.assert_stable({"servers": servers, "cluster": {"node_timeout": "1s"}, "lock": {"ttl": "10s"}})
+        self.assertFalse(self.table()["failover"]["one_holder"])  # The faults hit the key's shard.
 
-    def test_default_lock_whose_retries_do_not_grow_with_the_ttl(self):
-        self.assert_stable({"servers": ONE_SERVER, "lock": {"ttl": "10s"}}, 10)
+    def test_default_lock(self):
+        self.assert_stable({"servers": ONE_SERVER, "lock": {"ttl": "10s"}})
 
     def test_protocol(self):
-        self.assert_stable(PLAIN, 10)
+        self.assert_stable(PLAIN)
 
     def test_redis_py(self):
-        self.assert_stable({"servers": ONE_SERVER, "lock": {"driver": "redis-py", "ttl": "5s"}}, 5)
+        self.assert_stable({"servers": ONE_SERVER, "lock": {"driver": "redis-py", "ttl": "5s"}})
 
     def test_driver_that_waits_for_a_message(self):
         shutil.copy(HERE / "twins/missed_wake_up.py", self.work)
-        self.assert_stable(json.loads((HERE / "twins/missed_wake_up.json").read_text()), 5)
+        self.assert_stable(json.loads((HERE / "twins/missed_wake_up.json").read_text()))
 
         self.write("missed_wake_up.py", self.read("missed_wake_up.py").replace("request.key", '("app:" + request.key)'))
         self.holdfast("test")
@@ -470,7 +495,7 @@ class Live(Locks):
     def test_evidence_is_confirmed(self):
         self.write("mylock.json", with_lock(FENCED, ttl="1s"))
         log = self.holdfast("test --faults pause,crash --confirm-live")
-        self.assertRegex(log, r"gc-pause +confirmed: two holders, data protected")
+        self.assertRegex(log, r"pause +confirmed: two holders, data protected")
         self.assertRegex(log, r"client-crash +[a-z ]+: one holder, data safe")
         self.assertRegex(log, r"power-loss +not run: ")
 

@@ -272,7 +272,8 @@ TEST(Swarm, RejectsTrialsThatNoFileCanHold) {
   too_long.workload.clients[1].steps[0].duration = model::kMaxDuration + Ms(1);
   EXPECT_FALSE(subject.scenario_of(too_long));
 
-  EXPECT_FALSE(
+  // The server is renamed, so the client B does not collide with it.
+  EXPECT_TRUE(
       example("single", {{"/servers/B", R"({ "replica_of": "n1" })"}}).scenario_of({workload}));
 }
 

@@ -132,8 +132,9 @@ void read_requirements(Fields& fields, Scenario& scenario) {
       fields.error("work", R"("work" must be 1ms or longer, not {})", value->text);
     }
   }
-  if (const Value* value = fields.find("survives"))
+  if (const Value* value = fields.find("survives")) {
     read_survives(*value, scenario, fields.errors());
+  }
   fields.read("max_unused", scenario.max_unused, LowerBound::above_zero);
 }
 

@@ -6,26 +6,25 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <utility>
 #include <variant>
 #include <vector>
 
-#include "scenarios/src/search/table.h"
+#include "scenarios/src/suite/table.h"
 
-namespace holdfast::search {
+namespace holdfast::suite {
 
 struct Baseline {
   // These map names such as "lock.fencing" or "Holdfast" to JSON text. They only explain a change.
   std::map<std::string, std::string> settings = {}, versions = {};
-  Duration ttl{};
-  // By the name of the row. A row that was not tested has no measurement.
-  std::vector<std::pair<std::string, std::optional<check::Measurement>>> rows = {};
+  Duration work{};                                  // The job's length.
+  Duration retry{};                                 // See is_unused_longer().
+  std::map<Row, std::optional<Figures>> rows = {};  // A row that was not tested has no figures.
 };
 
-std::string baseline_path(const Subject& subject);
+std::string baseline_path(const search::Subject& subject);
 
 // Returns the baseline that records `table`, which must not be filtered.
-Baseline make_baseline(const Subject& subject, const Table& table);
+Baseline make_baseline(const search::Subject& subject, const Table& table);
 
 // Returns the text of a baseline's file, which has one line for each row and each setting.
 std::string baseline_text(const Baseline& baseline);
@@ -33,13 +32,12 @@ std::string baseline_text(const Baseline& baseline);
 std::variant<Baseline, model::ParseError> parse_baseline(const std::string& text,
                                                          const std::string& file);
 
-// Returns true if the time `now`, with the TTL `ttl_now`, is worse than the time `before`. A time
-// may depend on the TTL or not, so a longer TTL may make it grow in proportion.
-bool is_unused_longer(history::Nanos now, Duration ttl_now, history::Nanos before,
-                      Duration ttl_before);
+// Returns true if the unused time `now` exceeds `before` by more than the measurement's resolution.
+// That is a few of a waiter's `retry` delays, plus a tenth for the timers of servers and clients.
+bool is_unused_longer(Duration now, Duration before, Duration retry);
 
 // Marks how each cell of the subject's table differs from the baseline. A cell or a row that is no
 // longer tested is worse. Adds the rows that the table has lost, unless it is filtered.
-void compare(const Subject& subject, const Baseline& baseline, Table& table);
+void compare(const search::Subject& subject, const Baseline& baseline, Table& table);
 
-}  // namespace holdfast::search
+}  // namespace holdfast::suite

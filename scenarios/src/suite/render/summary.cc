@@ -1,4 +1,4 @@
-#include "scenarios/src/search/summary.h"
+#include "scenarios/src/suite/render/summary.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -13,9 +13,10 @@
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/verdict_text.h"
-#include "scenarios/src/search/table_text.h"
+#include "scenarios/src/suite/render/table_notes.h"
+#include "scenarios/src/suite/render/table_text.h"
 
-namespace holdfast::search {
+namespace holdfast::suite {
 namespace {
 
 using report::counted;
@@ -97,7 +98,7 @@ std::string replay_rows(const ExplainedExample& example) {
 std::string render_live_results(const Table& table, const std::string& of_file) {
   std::string text;
   for (const TableRow& one : table.rows) {
-    for (const Evidence& evidence : one.evidence) {
+    for (const CellEvidence& evidence : one.evidence) {
       if (evidence.live.empty()) continue;
       text += fmt::format("  {:<25}{}\n", evidence.name, report::escape_terminal(evidence.live));
     }
@@ -172,7 +173,7 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
 
   if (!search.unchecked.empty() && search.has_passed()) {
     text += "Not checked:\n";
-    for (const Unchecked& one : search.unchecked) text += row(one.what, one.advice);
+    for (const search::Unchecked& one : search.unchecked) text += row(one.what, one.advice);
   }
 
   std::vector<std::string> limits;
@@ -254,17 +255,18 @@ std::string render_tables(const std::vector<Exploration>& explorations) {
     const std::string of_file = explorations.size() > 1 ? " in " + one.file : "";
     text += render_live_results(*one.table, of_file);
 
-    for (const TableRow& worse : one.table->rows) {
-      if (!one.fails(worse)) continue;
-      text += "\nWORSE: " + report::escape_terminal(worse.name + of_file) + "\n";
-      for (const auto& [label, detail] : regression_details(worse)) {
-        text += row(label, detail, label == "replay" ? SIZE_MAX : kWidth);
+    for (const TableRow& failing : one.table->rows) {
+      if (!one.fails(failing)) continue;
+      text += "\n" + report::escape_terminal(failure_heading(failing) + of_file) + "\n";
+      for (const Detail& detail : failure_details(one, failing)) {
+        text += row(detail.label, detail.text, detail.is_command ? SIZE_MAX : kWidth);
       }
     }
 
-    const std::vector<std::string> notes = baseline_notes(one);
-    if (!notes.empty()) text += of_file.empty() ? "\n" : "\n" + paragraph(one.file + ":");
-    for (const std::string& note : notes) text += report::escape_terminal(note) + "\n";
+    std::string notes = report::escape_terminal(changed_settings_text(*one.table));
+    if (!notes.empty()) notes += "\n";
+    for (const std::string& note : table_notes(one)) notes += paragraph(note);
+    if (!notes.empty()) text += "\n" + (of_file.empty() ? "" : paragraph(one.file + ":")) + notes;
   }
   return text;
 }
@@ -305,4 +307,4 @@ std::string render_coverage(const SearchResult& result) {
   return text + render_caveats(result);
 }
 
-}  // namespace holdfast::search
+}  // namespace holdfast::suite

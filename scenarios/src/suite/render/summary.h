@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/src/search/exploration.h"
+#include "scenarios/src/suite/exploration.h"
 
-namespace holdfast::search {
+namespace holdfast::suite {
 
 // Returns what was covered, one line for each finding that does not fail, and one for all design
 // limits. If `is_verbose`, has the whole coverage and omits the findings.
@@ -42,4 +42,4 @@ std::string render_search_page(const std::vector<Exploration>& explorations);
 // command for each failing finding and row.
 std::map<std::string, std::string> render_pages(const std::vector<Exploration>& explorations);
 
-}  // namespace holdfast::search
+}  // namespace holdfast::suite

@@ -4,10 +4,11 @@
 
 #include "reports/render/html.h"
 #include "reports/text/plain_text.h"
-#include "scenarios/src/search/summary.h"
-#include "scenarios/src/search/table_text.h"
+#include "scenarios/src/suite/render/summary.h"
+#include "scenarios/src/suite/render/table_notes.h"
+#include "scenarios/src/suite/render/table_page.h"
 
-namespace holdfast::search {
+namespace holdfast::suite {
 namespace {
 
 // Returns the finding's card, which is open if the finding fails the test. `file` may be empty.
@@ -75,44 +76,50 @@ report::Html site_table(const Exploration& search) {
                       search.name, head, body);
 }
 
+bool is_green(const Exploration& search) { return search.has_passed() && !search.was_interrupted; }
+
+// Returns the reasons for a file's verdict, and the settings that have changed.
+report::Html verdict_lines(const Exploration& search, bool is_single) {
+  report::Html file;
+  if (!is_single) {
+    const report::Html badge = is_green(search) ? report::html_badge("good", "passed")
+                                                : report::html_badge("bad", "failed");
+    file = report::html("{} {}: ", badge, search.file);
+  }
+  report::Html lines = report::html("<p>{}{}.</p>", file, search.headline());
+  const std::string changed = search.table ? changed_settings_text(*search.table) : "";
+  if (!changed.empty()) lines += report::html("<p><b>{}</b></p>", changed);
+  return lines;
+}
+
 }  // namespace
 
 std::string render_search_page(const std::vector<Exploration>& explorations) {
   const bool is_single = explorations.size() == 1;
-  report::HtmlFields fields{{"failing", {}},
-                            {"passing", {}},
-                            {"limits", {}},
-                            {"coverage", {}},
-                            {"sites", {}},
-                            {"notes", {}},
-                            {"table", tables_as_html(explorations)}};
-  std::array<std::size_t, 3> counts{};  // By label.
-  std::string remark;
+  report::HtmlFields fields{{"failing", {}}, {"passing", {}},  {"limits", {}}, {"coverage", {}},
+                            {"sites", {}},   {"verdicts", {}}, {"tables", {}}};
   for (const Exploration& one : explorations) {
     if (!is_single) fields["coverage"] += "\n" + one.name + ": " + one.headline() + "\n";
     fields["coverage"] += render_coverage(one.result);
     fields["sites"] += site_table(one);
-    for (const std::string& note : one.table ? baseline_notes(one) : std::vector<std::string>()) {
-      fields["notes"] += report::html("<p>{}{}</p>", is_single ? "" : one.name + ": ", note);
-    }
-    if (one.is_worse()) remark = "; worse than the baseline in " + one.name;
-    if (!one.result.why_incomplete().empty()) remark = "; incomplete for " + one.name;
-    if (!one.why_untested().empty()) remark = "; nothing was tested in " + one.name;
+    fields["verdicts"] += verdict_lines(one, is_single);
+    if (one.table)
+      fields["tables"] += report::html("{}{}", table_card(one), failing_row_cards(one));
 
     for (const ExplainedExample& example : one.findings) {
       const char* const folded = example.finding.is_limit() ? "limits" : "passing";
       fields[example.fails ? "failing" : folded] +=
           finding_card(example, is_single ? "" : one.name);
-      ++counts[static_cast<std::size_t>(example.finding.label())];
     }
   }
 
   const std::string name =
       is_single ? explorations[0].name : report::counted(explorations.size(), "file");
   fields["name"] = name;
-  fields["headline"] = is_single ? explorations[0].headline()
-                                 : count_findings(counts[0], counts[1], counts[2]) + remark;
+  const bool has_passed = std::ranges::all_of(explorations, is_green);
+  fields["tone"] = has_passed ? "good" : "bad";
+  fields["verdict"] = has_passed ? "Passed" : "Failed";
   return report::html_page(name + ": test", "search.html", fields);
 }
 
-}  // namespace holdfast::search
+}  // namespace holdfast::suite

@@ -4,15 +4,16 @@
 
 #include <nlohmann/json.hpp>
 
-#include "reports/explain/harm.h"
 #include "reports/render/escape.h"
 #include "reports/render/formats.h"
 #include "reports/render/html.h"
 #include "reports/text/plain_text.h"
-#include "scenarios/src/search/summary.h"
-#include "scenarios/src/search/table_text.h"
+#include "scenarios/src/suite/render/summary.h"
+#include "scenarios/src/suite/render/table_notes.h"
+#include "scenarios/src/suite/render/table_page.h"
+#include "scenarios/src/suite/render/table_text.h"
 
-namespace holdfast::search {
+namespace holdfast::suite {
 namespace {
 
 using Json = nlohmann::ordered_json;
@@ -32,20 +33,27 @@ report::ScenarioResult finding_result(const ExplainedExample& example) {
   return result;
 }
 
-// Returns the labels and texts that explain a worse row, and what has changed, one per line.
-std::string regression_text(const Exploration& search, const TableRow& row) {
+// Returns the details of a failing row, and what has changed, one per line.
+std::string failure_text(const Exploration& search, const TableRow& row) {
   std::string text;
-  for (const auto& [label, detail] : regression_details(row)) {
-    text += fmt::format("{}: {}\n", label, detail);
+  for (const Detail& one : failure_details(search, row)) {
+    text += fmt::format("{}: {}\n", one.label, one.text);
   }
-  return fmt::format("{}{}", text, fmt::join(baseline_notes(search), "\n"));
+  return text + changed_settings_text(*search.table);
+}
+
+// Returns the limit of a failing row and its figures, in one line.
+std::string failure_summary(const Exploration& search, const TableRow& row) {
+  const Detail limit = failure_details(search, row).front();
+  return fmt::format("{}: {}. Now: {}.", report::capitalized(limit.label), limit.text,
+                     figures_text(row.measured.figures));
 }
 
 // Adds each row of the search's table as the result of a scenario, or as a skipped one.
 void add_rows(const Exploration& search, report::Report& all) {
   for (const TableRow& row : search.table->rows) {
-    const std::string name = search.name + ": " + row.name;
-    if (!row.worst && !search.fails(row)) {
+    const std::string name = search.name + ": " + row.name();
+    if (!row.measured.figures && !search.fails(row)) {
       all.skipped.push_back({name, search.file, history::World::sim, "not tested"});
       continue;
     }
@@ -55,11 +63,11 @@ void add_rows(const Exploration& search, report::Report& all) {
     result.file = search.file;
     result.world = history::World::sim;
     result.met = !search.fails(row);
-    result.expectation_text = row.before ? "at worst " + harm_text(*row.before) : "any result";
-    result.verdict_text = row.worst ? harm_text(*row.worst) : "not tested";
+    result.expectation_text = "no figure misses its limit";
+    result.verdict_text = figures_text(row.measured.figures);
     if (result.met) continue;
-    result.not_met_reason = "worse than the baseline: " + result.verdict_text;
-    result.verdict_text += "\n" + regression_text(search, row);
+    result.not_met_reason = failure_summary(search, row);
+    result.verdict_text += "\n" + failure_text(search, row);
   }
 }
 
@@ -75,14 +83,17 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
     search.description = "A search of " + counted(one.result.totals.runs, "run");
     search.world = history::World::sim;
     search.interrupted = one.was_interrupted;
-    search.met =
-        one.why_untested().empty() && one.result.why_incomplete().empty() && !one.was_interrupted;
+    search.met = one.why_untested().empty() && one.result.why_incomplete().empty() &&
+                 !one.was_interrupted && !one.lacks_limits();
     search.expectation_text = "all planned runs test the lock";
     search.verdict_text = one.headline();
     for (const auto& warning : one.result.totals.version_warnings) {
       search.verdict_text += "; " + warning;
     }
-    if (one.table) add_rows(one, all);
+    if (one.table) {
+      for (const std::string& note : table_notes(one)) search.verdict_text += "\n" + note;
+      add_rows(one, all);
+    }
 
     for (const ExplainedExample& example : one.findings) {
       report::ScenarioResult& result = all.scenarios.emplace_back(finding_result(example));
@@ -125,34 +136,45 @@ std::string render_test_markdown(const std::vector<Exploration>& explorations) {
     }
     if (!one.table) continue;
 
-    for (const std::string& note : baseline_notes(one)) verdicts += "  - " + md(note) + "\n";
+    const std::string changed = changed_settings_text(*one.table);
+    if (!changed.empty()) verdicts += "  - " + md(changed) + "\n";
+    for (const std::string& note : table_notes(one)) verdicts += "  - " + md(note) + "\n";
     for (const TableRow& row : one.table->rows) {
       if (!one.fails(row)) continue;
-      details += fmt::format("### {}: {} got worse\n\n", md(one.name), md(row.name));
-      for (const auto& [label, detail] : regression_details(row)) {
-        details += fmt::format("- {}: {}\n", report::capitalized(label), md(detail));
+      details += fmt::format("### {} in {}\n\n", failure_heading(row), md(one.name));
+      for (const Detail& detail : failure_details(one, row)) {
+        details += fmt::format("- {}: {}\n", report::capitalized(detail.label), md(detail.text));
       }
       details += "\n";
     }
   }
-  return fmt::format("# Holdfast test\n\n{}\n{}\n{}", verdicts, tables_as_markdown(explorations),
+  return fmt::format("# Holdfast test\n\n{}\n{}{}", verdicts, tables_as_markdown(explorations),
                      details);
+}
+
+Json seconds_json(Duration figure) {
+  return figure == kForEver ? Json() : Json(std::chrono::duration<double>(figure).count());
 }
 
 Json table_json(const Table& table) {
   constexpr std::array kChanges{"none", "better", "new", "worse"};
   Json rows = Json::array();
   for (const TableRow& row : table.rows) {
-    Json entry = {{"row", report::valid_utf8(row.name)},
-                  {"meaning", row.meaning},
-                  {"tested", row.worst.has_value()},
-                  {"bug", row.has_bug},
-                  {"change", kChanges[static_cast<std::size_t>(row.change)]}};
-    if (row.worst) {
-      const std::chrono::duration<double> unused = Duration(row.worst->unused);
-      entry["two_holders"] = row.worst->two_holders;
-      entry["data"] = report::name(row.worst->data);
-      entry["unused"] = row.worst->unused == check::kForEver ? Json() : Json(unused.count());
+    Json entry = {{"row", row.name()},
+                  {"meaning", info(row.id).meaning},
+                  {"tested", row.measured.figures.has_value()},
+                  {"partial", row.is_partial()},
+                  {"bug", !row.measured.bugs.empty()},
+                  {"change", kChanges[static_cast<std::size_t>(row.change())]},
+                  {"missed", row.misses_requirement()},
+                  {"fix", report::valid_utf8(row.fix)}};
+    if (const std::optional<Figures>& figures = row.measured.figures) {
+      const bool has_size = info(row.id).has_size;
+      entry["one_holder"] = figures->has_one_holder;
+      entry["tolerance"] = has_size ? seconds_json(figures->tolerance) : Json();
+      entry["largest"] = has_size ? seconds_json(row.measured.largest) : Json();
+      entry["data"] = name(figures->data);
+      entry["unused"] = seconds_json(figures->unused);
       for (const Column column : kColumns) {
         entry["evidence"].push_back(report::valid_utf8(row.evidence_of(column).file));
       }
@@ -186,15 +208,15 @@ std::string render_annotations(const std::vector<Exploration>& explorations) {
                           encoded(cause.reason + " " + cause.remedy, "%"));
     }
 
-    for (std::size_t i = 0; one.table && i < one.table->rows.size(); ++i) {
-      const TableRow& row = one.table->rows[i];
-      if (!one.fails(row)) continue;
-      const std::string now = row.worst ? harm_text(*row.worst) : "not tested";
-      text +=
-          fmt::format("::error file={},line=1,title={}::{}\n", encoded(one.file, "%:,"),
-                      encoded(row.name + " got worse", "%:,"),
-                      encoded("Before: " + harm_text(*row.before) + ". Now: " + now + ".", "%"));
+    if (!one.table) continue;
+    const auto mark_file = [&](const std::string& title, const std::string& message) {
+      text += fmt::format("::error file={},line=1,title={}::{}\n", encoded(one.file, "%:,"),
+                          encoded(title, "%:,"), encoded(message, "%"));
+    };
+    for (const TableRow& row : one.table->rows) {
+      if (one.fails(row)) mark_file(failure_heading(row), failure_summary(one, row));
     }
+    if (one.lacks_limits()) mark_file("No baseline", table_notes(one).back());
   }
   return text;
 }
@@ -233,6 +255,7 @@ std::string render_findings_json(const std::vector<Exploration>& explorations) {
                         {"interrupted", one.was_interrupted},
                         {"seconds", one.seconds},
                         {"seconds_after_search", one.seconds_after_search},
+                        {"work", one.table ? seconds_json(one.table->job.length) : Json()},
                         {"table", one.table ? table_json(*one.table) : Json::array()},
                         {"findings", findings}});
   }
@@ -241,10 +264,10 @@ std::string render_findings_json(const std::vector<Exploration>& explorations) {
 
 void add_evidence_pages(const Exploration& search, std::map<std::string, std::string>& pages) {
   for (const TableRow& row : search.table->rows) {
-    for (const Evidence& evidence : row.evidence) {
+    for (const CellEvidence& evidence : row.evidence) {
       report::ScenarioResult shown;
-      shown.name = search.name + ": " + row.name;
-      shown.description = row.meaning;
+      shown.name = search.name + ": " + row.name();
+      shown.description = info(row.id).meaning;
       shown.file = evidence.file;
       shown.world = history::World::sim;
       shown.met = true;
@@ -275,4 +298,4 @@ std::map<std::string, std::string> render_pages(const std::vector<Exploration>& 
   return pages;
 }
 
-}  // namespace holdfast::search
+}  // namespace holdfast::suite

@@ -1,0 +1,286 @@
+#include "scenarios/src/suite/baseline.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include <holdfast/version.h>
+
+#include "reports/check/thresholds.h"
+#include "reports/render/wrap.h"
+#include "scenarios/src/analysis/recorded_runs.h"
+#include "scenarios/src/clients/external/capabilities.h"
+#include "scenarios/src/model/files/catalogue_files.h"
+#include "scenarios/src/model/json/fields.h"
+#include "scenarios/src/model/text/duration.h"
+
+namespace holdfast::suite {
+namespace {
+
+using search::Subject;
+using Json = nlohmann::ordered_json;
+using TextByName = std::map<std::string, std::string>;
+
+constexpr int kBaselineFormat = 2;
+constexpr const char *kNotTested = "not tested", *kForEverText = "for ever";
+
+// Adds the members of nested objects under names such as "servers.n1.persistence".
+void add_settings(const std::string& name, const Json& value, TextByName& settings) {
+  if (!value.is_object() || value.empty()) {
+    settings[name] = value.dump();
+    return;
+  }
+  for (const auto& [key, member] : value.items()) {
+    add_settings(name.empty() ? key : name + "." + key, member, settings);
+  }
+}
+
+TextByName settings_of(const Subject& subject) {
+  Json file = Json::parse(subject.setup);
+  for (const char* key : {"holdfast", "name", "description"}) file.erase(key);
+  file["abort_on_loss"] = subject.aborts_on_loss;
+  if (subject.workload) {
+    file["clients"] = Json::parse(search::trial_text(subject.scenario))["clients"];
+  }
+
+  TextByName settings;
+  add_settings("", file, settings);
+  return settings;
+}
+
+TextByName versions_of(const model::Scenario& scenario) {
+  TextByName versions;
+  if (const model::DriverSpec* driver = scenario.lock.driver()) {
+    for (const auto& [package, version] : external::describe(scenario, *driver).versions) {
+      versions[package] = Json(version).dump();
+    }
+  }
+  versions["Holdfast"] = Json(HOLDFAST_VERSION).dump();
+  versions["simulated servers"] = Json(analysis::simulated_versions(scenario)).dump();
+  return versions;
+}
+
+// Appends "name: before -> now" for each name whose text differs.
+void add_differences(const TextByName& before, const TextByName& now,
+                     std::vector<std::string>& differences) {
+  const auto text_in = [](const TextByName& all, const std::string& name) {
+    return all.contains(name) ? all.at(name) : "not set";
+  };
+  std::set<std::string> names;
+  for (const auto& [name, text] : before) names.insert(name);
+  for (const auto& [name, text] : now) names.insert(name);
+
+  constexpr std::size_t kLongestValue = 40;  // A value can be a script or a list of steps.
+  for (const std::string& name : names) {
+    const std::string was = text_in(before, name), is = text_in(now, name);
+    if (was == is) continue;
+    differences.push_back(fmt::format("{}: {} -> {}", name, report::shortened(was, kLongestValue),
+                                      report::shortened(is, kLongestValue)));
+  }
+}
+
+std::string row_text(Row row, const std::optional<Figures>& figures) {
+  if (!figures) return Json(kNotTested).dump();
+  const std::string size = Json(model::duration_literal(figures->tolerance)).dump();
+  std::string holders = Json(figures->has_one_holder).dump();
+  if (info(row).has_size) holders = figures->has_one_holder ? R"(true, "tried": )" + size : size;
+
+  const std::string unused =
+      figures->unused == kForEver ? kForEverText : model::duration_literal(figures->unused);
+  return fmt::format(R"({{ "one_holder": {}, "data": "{}", "unused": "{}" }})", holders,
+                     name(figures->data), unused);
+}
+
+// Returns a member of the file's top-level object, with one line for each pair of name and JSON.
+std::string section_text(std::string_view key, const auto& members) {
+  std::vector<std::string> lines;
+  lines.reserve(members.size());
+  for (const auto& [name, text] : members) lines.push_back(Json(name).dump() + ": " + text);
+  return fmt::format("  \"{}\": {{\n    {}\n  }}", key, fmt::join(lines, ",\n    "));
+}
+
+// Returns the members of the object `key`, or none after an error.
+const std::vector<model::Member>& members_of(model::Fields& fields, const char* key) {
+  static const std::vector<model::Member> none;
+  const model::Value* const object = fields.find(key);
+  if (object == nullptr) return none;
+  if (object->members.empty()) {
+    fields.error(key, R"("{}" must be an object that is not empty)", key);
+  }
+  return object->members;
+}
+
+std::optional<Figures> read_row(const RowInfo& row, const model::Value& value,
+                                model::Errors& errors) {
+  static const model::ObjectKeys keys{
+      "", "a row", {"one_holder", "tried", "data", "unused"}, {"one_holder", "data", "unused"}};
+  static const model::EnumNames<Data> states{kDataNames[0], kDataNames[1], kDataNames[2],
+                                             kDataNames[3], kDataNames[4]};
+  if (value.text == kNotTested) return std::nullopt;
+
+  Figures figures{.has_one_holder = false, .unused = kForEver};
+  model::Fields fields(value, keys, errors);
+  if (row.has_size && !fields.has("tried")) {
+    fields.read("one_holder", figures.tolerance, model::LowerBound::zero);
+  } else {
+    fields.read("one_holder", figures.has_one_holder);
+    fields.read("tried", figures.tolerance, model::LowerBound::above_zero);
+  }
+  fields.read("data", figures.data, states);
+  if (fields.has("unused") && fields.find("unused")->text != kForEverText) {
+    fields.read("unused", figures.unused, model::LowerBound::zero);
+  }
+  return figures;
+}
+
+// Returns true if `one` has two holders and `other` has none, or only with a larger fault. A
+// tolerance is rounded by up to 2 %, and jitter moves it by some milliseconds, so 5 % and 10 ms
+// mean nothing.
+bool tolerates_less(const Figures& one, const Figures& other) {
+  if (one.has_one_holder) return false;
+  if (other.has_one_holder) return true;
+  return one.tolerance < other.tolerance - other.tolerance / 20 - Ms(10);
+}
+
+// Whether a run damages data that nothing protects is luck, so `at_risk` counts as `damaged`.
+bool protects_less(const Figures& one, const Figures& other) {
+  return one.data >= Data::at_risk && other.data == Data::fenced;
+}
+
+ByColumn<Change> changes_between(const Figures& before, const Figures& now, Duration retry) {
+  const auto change_by = [&](const auto& is_worse) {
+    if (is_worse(now, before)) return Change::worse;
+    return is_worse(before, now) ? Change::better : Change::none;
+  };
+
+  ByColumn<Change> changes;
+  changes[Column::holders] = change_by(tolerates_less);
+  changes[Column::unused] = change_by([retry](const Figures& one, const Figures& other) {
+    return is_unused_longer(one.unused, other.unused, retry);
+  });
+  if (!before.has_one_holder && !now.has_one_holder) {
+    changes[Column::data] = change_by(protects_less);
+  }
+  if (before.data != now.data) {
+    if (before.data == Data::not_tested) changes[Column::data] = Change::added;
+    if (now.data == Data::not_tested) changes[Column::data] = Change::worse;
+  }
+  return changes;
+}
+
+void compare_row(const Baseline& baseline, TableRow& row) {
+  if (baseline.rows.contains(row.id)) row.before = baseline.rows.at(row.id);
+  const std::optional<Figures>& now = row.measured.figures;
+  if (row.before && now) {
+    row.changes = changes_between(*row.before, *now, baseline.retry);
+  } else if (now) {
+    row.changes.values.fill(Change::added);
+  } else if (row.before && !row.measured.is_filtered) {
+    row.changes.values.fill(Change::worse);
+  }
+
+  // Some of a row's runs can show that it is worse. Any other statement needs all of them.
+  for (Change& change : row.changes.values) {
+    if (row.is_partial() && change != Change::worse) change = Change::none;
+  }
+}
+
+}  // namespace
+
+std::string baseline_path(const Subject& subject) {
+  return model::beside_lock_file(subject.scenario.file, model::kBaselineSuffix);
+}
+
+Baseline make_baseline(const Subject& subject, const Table& table) {
+  HOLDFAST_CHECK(!table.is_filtered);
+  Baseline baseline{settings_of(subject), versions_of(subject.scenario), table.job.length,
+                    table.retry};
+  for (const TableRow& row : table.rows) {
+    if (row.applies) baseline.rows[row.id] = row.measured.figures;
+  }
+  return baseline;
+}
+
+std::string baseline_text(const Baseline& baseline) {
+  std::vector<std::pair<std::string, std::string>> rows;
+  rows.reserve(baseline.rows.size());
+  for (const auto& [row, figures] : baseline.rows) {
+    rows.emplace_back(info(row).name, row_text(row, figures));
+  }
+  return fmt::format(
+      "{{\n  \"holdfast_baseline\": {},\n  \"work\": \"{}\",\n  \"retry\": \"{}\",\n"
+      "{},\n{},\n{}\n}}\n",
+      kBaselineFormat, model::duration_literal(baseline.work),
+      model::duration_literal(baseline.retry), section_text("rows", rows),
+      section_text("settings", baseline.settings), section_text("versions", baseline.versions));
+}
+
+std::variant<Baseline, model::ParseError> parse_baseline(const std::string& text,
+                                                         const std::string& file) {
+  static const std::vector<std::string_view> names{"holdfast_baseline", "work",    "retry", "rows",
+                                                   "settings",          "versions"};
+  static const model::ObjectKeys keys{"", "a baseline", names, names};
+  model::Errors errors;
+  Baseline baseline;
+
+  if (const auto document = model::read_document(text, file, errors)) {
+    const model::Value* const version = document->find("holdfast_baseline");
+    if (version != nullptr && version->integer == 1) {
+      return model::ParseError{version->origin,
+                               "this baseline is from Holdfast 0.7.0, whose table had other rows",
+                               R"(set "work" in the lock file, and record it again with --update)"};
+    }
+
+    model::Fields fields(*document, keys, errors);
+    int format = kBaselineFormat;
+    fields.read("holdfast_baseline", format, kBaselineFormat, kBaselineFormat);
+    fields.read("work", baseline.work, model::LowerBound::above_zero);
+    fields.read("retry", baseline.retry, model::LowerBound::above_zero);
+    for (const model::Member& one : members_of(fields, "rows")) {
+      if (const RowInfo* const row = find_row(one.key)) {
+        baseline.rows[row->id] = read_row(*row, one.value, errors);
+      } else {
+        errors.add(one.origin, R"(the table has no row "{}")", one.key);
+      }
+    }
+    for (const model::Member& one : members_of(fields, "settings")) {
+      baseline.settings[one.key] = Json::parse(to_json(one.value)).dump();
+    }
+    for (const model::Member& one : members_of(fields, "versions")) {
+      baseline.versions[one.key] = Json::parse(to_json(one.value)).dump();
+    }
+  }
+  if (errors.empty()) return baseline;
+
+  model::ParseError first = errors.sorted().front();
+  first.advice = "restore this baseline, or record it again with --update";
+  return first;
+}
+
+bool is_unused_longer(Duration now, Duration before, Duration retry) {
+  if (before == kForEver) return false;
+  // Rounding can make two times that are nearly equal differ by one step.
+  return now > before + before / 10 + std::max<Duration>(check::kPolls * retry, Ms(100));
+}
+
+void compare(const Subject& subject, const Baseline& baseline, Table& table) {
+  for (const auto& [id, figures] : baseline.rows) {
+    const bool is_lost = figures && std::ranges::count(table.rows, id, &TableRow::id) == 0;
+    if (is_lost && !table.is_filtered) table.rows.push_back({.id = id, .applies = false});
+  }
+  for (TableRow& row : table.rows) compare_row(baseline, row);
+
+  const auto job_setting = [](Duration length) {
+    return TextByName{{"work", Json(model::duration_literal(length)).dump()}};
+  };
+  add_differences(job_setting(baseline.work), job_setting(table.job.length),
+                  table.differences.emplace());
+  add_differences(baseline.settings, settings_of(subject), *table.differences);
+  add_differences(baseline.versions, versions_of(subject.scenario), *table.differences);
+}
+
+}  // namespace holdfast::suite

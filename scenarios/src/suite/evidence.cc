@@ -1,0 +1,135 @@
+#include "scenarios/src/suite/evidence.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "reports/explain/harm.h"
+#include "reports/render/escape.h"
+#include "reports/text/plain_text.h"
+#include "scenarios/src/analysis/fixes.h"
+#include "scenarios/src/analysis/labels.h"
+#include "scenarios/src/analysis/recorded_runs.h"
+#include "scenarios/src/model/files/checkout.h"
+
+namespace holdfast::suite {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+// Returns the most severe check that shows damaged data, if there is one.
+std::optional<check::Check> damage_in(const check::CheckResult& result) {
+  for (const check::Check one : check::kBySeverity) {
+    if (check::is_damage(one) && result[one].state == check::State::violated) return one;
+  }
+  return std::nullopt;
+}
+
+// Pages and scenario files show a lost update only if the resource asks for that check.
+model::Scenario with_check_for_damage(const Witness& witness) {
+  model::Scenario scenario = witness.scenario;
+  if (witness.seen.measured.data != check::DataState::damaged) return scenario;
+
+  const std::string lost_update(name(check::Check::lost_update));
+  for (model::GuardedSpec& resource : scenario.guarded) {
+    const bool is_checked = std::ranges::count(resource.checked_by, lost_update) > 0;
+    if (!is_checked) resource.checked_by.push_back(lost_update);
+  }
+  return scenario;
+}
+
+std::string unfinished_sentence(const Observation& seen) {
+  if (seen.holds_of_a.empty()) return "A did not get the free lock";
+  const Hold& hold = seen.holds_of_a.front();
+  return "A's job ended unfinished after " + report::span((hold.end - hold.begin).count());
+}
+
+std::string scenario_text(const search::Subject& subject, const model::Scenario& scenario,
+                          const RowInfo& row, const CellEvidence& evidence) {
+  const check::CheckResult& result = evidence.run.check_result;
+  Json keys = {{"name", subject.output_name + "-" + evidence.name},
+               {"description", row.meaning.substr(0, row.meaning.size() - 1)},
+               {"seeds", evidence.run.seed}};
+
+  // The file must find the user's driver from any folder.
+  if (const auto* driver = scenario.lock.driver(); driver != nullptr && !driver->folder.empty()) {
+    keys["finding"]["file"] = model::path_in_checkout(scenario.file);
+  }
+  for (const model::GuardedSpec& resource : scenario.guarded) {
+    Json& written = keys["guarded"][resource.name];
+    written = Json::parse(subject.setup).at("guarded").at(resource.name);
+    if (!resource.checked_by.empty()) written["checked_by"] = resource.checked_by;
+  }
+
+  // Expect what the run has shown, but never a bug.
+  for (const check::CheckInfo& check : check::all_checks()) {
+    const std::vector<check::Finding>& found = result[check.id].findings;
+    if (found.empty() || std::ranges::any_of(found, &check::Finding::is_bug)) continue;
+    keys["expect"][std::string(check.name)] = "can-be-violated";
+  }
+  if (!keys.contains("expect")) keys["expect"] = "no violation";
+  if (!result.vacuous_reason.empty() || result.contended_grants == 0) keys["min_checked"] = 0;
+
+  const std::string comment =
+      fmt::format("// From the row \"{}\" of a test.\n// Seed {} gave: {}.\n", row.name,
+                  evidence.run.seed, harm_text(result.measured));
+  return comment + subject.file_text(search::trial_text(scenario), keys.dump());
+}
+
+CellEvidence evidence_of(const search::Subject& subject, const TableRow& row,
+                         const WitnessPtr& witness, const std::vector<Column>& columns) {
+  const auto shows = [&](Column column) { return std::ranges::count(columns, column) > 0; };
+  std::string name = row.name();
+  if (!shows(Column::data)) name += shows(Column::holders) ? " holders" : " unused";
+
+  const model::Scenario scenario = with_check_for_damage(*witness);
+  const check::Measurement& measured = witness->seen.measured;
+  CellEvidence evidence{report::file_name(name),
+                        columns,
+                        {},
+                        analysis::record_run(scenario, witness->seed, measured.unused_from)};
+
+  report::ViolationRun& run = evidence.run;
+  std::string& headline = run.explanation.summary.headline;
+  run.is_trace = !witness->seen.has_harm() || columns == std::vector{Column::unused};
+  if (!run.is_trace) {
+    run.explanation = report::explain(run.history, run.check_result, damage_in(run.check_result));
+    analysis::add_labels(scenario, run);
+    analysis::advise(scenario, {}, run);
+  } else if (witness == row.measured.unfinished_job) {
+    headline = unfinished_sentence(witness->seen);
+  } else {
+    headline = report::unused_sentence(run.history, measured);
+    if (headline.empty()) headline = "No caller had to wait for an unused lock.";
+  }
+  evidence.text = scenario_text(subject, scenario, info(row.id), evidence);
+  return evidence;
+}
+
+}  // namespace
+
+std::vector<CellEvidence> evidence_for(const search::Subject& subject, const TableRow& row) {
+  ByColumn<WitnessPtr> witnesses = row.measured.witnesses;
+  if (row.measured.unfinished_job && row.measured.figures.value().has_one_holder) {
+    witnesses[Column::holders] = row.measured.unfinished_job;
+  }
+
+  std::vector<CellEvidence> all;
+  for (const Column first : kColumns) {
+    std::vector<Column> columns;
+    std::ranges::copy_if(kColumns, std::back_inserter(columns),
+                         [&](Column other) { return witnesses[other] == witnesses[first]; });
+    if (columns[0] == first) all.push_back(evidence_of(subject, row, witnesses[first], columns));
+  }
+  return all;
+}
+
+std::string harm_text(const check::Measurement& measured) {
+  return fmt::format("{}, data {}, lock unused {}{}",
+                     measured.two_holders ? "two holders" : "one holder",
+                     report::name(measured.data), measured.unused == check::kForEver ? "" : "for ",
+                     report::unused_text(measured.unused));
+}
+
+}  // namespace holdfast::suite

@@ -1,0 +1,118 @@
+#include "scenarios/src/suite/exploration.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "reports/text/plain_text.h"
+
+namespace holdfast::suite {
+namespace {
+
+using report::counted;
+
+std::size_t count_labelled(const std::vector<ExplainedExample>& findings, report::Label label) {
+  return static_cast<std::size_t>(std::ranges::count(
+      findings, label, [](const ExplainedExample& example) { return example.finding.label(); }));
+}
+
+std::string count_findings(std::size_t bugs, std::size_t weaknesses, std::size_t limits) {
+  return fmt::format("Found {}, {} weakness{} and {}", counted(bugs, "bug"), weaknesses,
+                     weaknesses == 1 ? "" : "es", counted(limits, "design limit"));
+}
+
+std::vector<std::string> worse_rows(const Exploration& search) {
+  if (!search.table) return {};
+  return search.table->rows_where(
+      [&](const TableRow& row) { return search.fails(row) && !row.misses_requirement(); });
+}
+
+// Returns why the table fails the test.
+std::vector<std::string> table_failures(const Exploration& search) {
+  if (!search.table) return {};
+  const auto fails_job = [](const TableRow& row) {
+    return row.id == Row::no_fault && row.misses(Column::holders);
+  };
+  const auto missed = search.table->rows_where(
+      [&](const TableRow& row) { return row.misses_requirement() && !fails_job(row); });
+
+  std::vector<std::string> reasons;
+  if (std::ranges::any_of(search.table->rows, fails_job)) {
+    reasons.emplace_back("the job fails without any fault");
+  }
+  if (!missed.empty()) reasons.push_back("a requirement is missed in " + report::listed(missed));
+  if (search.is_worse()) {
+    reasons.push_back("worse than the baseline in " + report::listed(worse_rows(search)));
+  }
+  if (search.lacks_limits()) {
+    reasons.emplace_back(R"(in CI, a lock file needs a baseline, "survives" or "max_unused")");
+  }
+  return reasons;
+}
+
+}  // namespace
+
+std::string Exploration::why_untested() const {
+  const auto gap = engine::why_untested(result.coverage());
+  return gap && std::ranges::none_of(findings, &ExplainedExample::fails) ? result.gap_text(*gap)
+                                                                         : "";
+}
+
+bool Exploration::has_passed() const {
+  return engine::passes_test(result.coverage(),
+                             std::ranges::any_of(findings, &ExplainedExample::fails),
+                             misses_requirement() || is_worse() || lacks_limits());
+}
+
+bool Exploration::misses_requirement() const {
+  return table && std::ranges::any_of(table->rows, &TableRow::misses_requirement);
+}
+
+bool Exploration::is_worse() const { return !worse_rows(*this).empty(); }
+
+bool Exploration::lacks_limits() const {
+  return table && engine::lacks_limits(is_in_ci, table->differences || updates_baseline,
+                                       has_requirement && !table->is_filtered);
+}
+
+std::string Exploration::headline() const {
+  using enum report::Label;
+  if (!why_untested().empty()) return "Nothing was tested: " + why_untested();
+  const std::string found =
+      count_findings(count_labelled(findings, bug), count_labelled(findings, weakness),
+                     count_labelled(findings, design_limit));
+  const std::string gap = result.why_incomplete();
+  if (!gap.empty()) return fmt::format("Incomplete: {}. {} so far", gap, found);
+
+  std::string text;
+  for (const std::string& reason : table_failures(*this)) {
+    text += report::capitalized(reason) + ". ";
+  }
+  return text + found;
+}
+
+std::string Exploration::why_failed() const {
+  std::vector<std::string> titles;
+  for (const ExplainedExample& example : findings) {
+    if (example.fails) {
+      titles.push_back(example.finding.is(check::Cause::none) ? example.id()
+                                                              : example.finding.title());
+    }
+  }
+  if (titles.empty() && !why_untested().empty()) {
+    return "nothing was tested, because " + why_untested();
+  }
+
+  std::vector<std::string> reasons = table_failures(*this);
+  if (!titles.empty()) reasons.insert(reasons.begin(), report::listed(titles));
+  if (!reasons.empty()) return fmt::to_string(fmt::join(reasons, "; "));
+  return result.stopped_at_bug ? "the search stopped at a bug" : result.why_incomplete();
+}
+
+std::string faults_text(std::vector<std::string> faults) {
+  std::erase(faults, "");
+  return faults.empty() ? "no fault" : fmt::to_string(fmt::join(faults, "; "));
+}
+
+}  // namespace holdfast::suite

@@ -1,0 +1,496 @@
+#include "scenarios/src/suite/measure/meter.h"
+
+#include <algorithm>
+#include <array>
+
+#include "scenarios/src/suite/measure/fault_forms.h"
+#include "scenarios/src/suite/measure/onsets.h"
+#include "sim/core/retransmission.h"
+
+namespace holdfast::suite {
+namespace {
+
+// A fault of two TTLs outlasts every key. A watchdog that drifts or counts its renewals fails only
+// later, so the longest job has ten.
+constexpr int kLargestFaultInTtls = 2, kLongestJobInTtls = 10;
+
+// Two callers split the votes of three masters in three of four races, and a failed master is the
+// winner's in two of three. So eight seeds miss that case for one lock in 250.
+constexpr std::uint64_t kSeedsOfRace = 8;
+// The length of an election is luck.
+constexpr std::uint64_t kSeedsOfElection = 3;
+
+// A renewal that has timed out is sent again, at a time that only the lock knows. These are for
+// how long that packet stays lost. They cover one doubling of TCP's timer in equal ratios.
+constexpr std::array kPercentsOfTimeout{52, 62, 74, 88};
+
+// A server that loses its fencing counter issues this many tokens again.
+constexpr int kJobsBeforeLostCounter = 10;
+// Redis starts a full sync of a replica after 5 s. This leaves as much again.
+constexpr Ms kResync{10'000};
+
+// Returns the step to which a size is rounded down: a power of ten, from 0.2 to 2 % of the size.
+Duration step_of(Duration size) {
+  Duration step = Ms(1);
+  while (500 * step <= size) step *= 10;
+  return step;
+}
+
+Duration rounded_down(Duration size) { return size - size % step_of(size); }
+
+// Rounds an unused time up to 0.1 s, or to 10 ms for a lock whose TTL is below a second.
+Duration rounded_up(Duration unused, Duration ttl) {
+  const Duration step = ttl < Ms(1'000) ? Ms(10) : Ms(100);
+  return unused == kForEver ? unused : (unused + step - Duration(1)) / step * step;
+}
+
+// Returns the seed with which TCP retransmits latest after an outage of this length. A quarter of
+// the seeds have both a random timeout and the slower handshake, so 400 come within 1 % of the
+// worst.
+std::uint64_t seed_of_slowest_tcp(Duration outage) {
+  const auto lateness = [outage](std::uint64_t seed) {
+    const sim::TcpTimers timers = sim::tcp_timers_of(seed);
+    return std::pair(-timers.handshake.repeats, timers.data.first_attempt_after(outage));
+  };
+  std::uint64_t slowest = 1;
+  for (std::uint64_t seed = 2; seed <= 400; ++seed) {
+    if (lateness(seed) > lateness(slowest)) slowest = seed;
+  }
+  return slowest;
+}
+
+class RowMeter {
+ public:
+  RowMeter(const Stage& stage, Duration job, Row row, std::optional<Duration> required)
+      : stage_(stage), job_(job), row_(row), required_(required) {
+    if (info(row).has_size) {
+      const Duration usual = row == Row::long_work ? std::max(kLongestJobInTtls * ttl_, 2 * job)
+                                                   : kLargestFaultInTtls * ttl_;
+      result_.largest = figures_.tolerance = std::max(usual, required.value_or(usual));
+    }
+  }
+
+  void start_with_harm(const WitnessPtr& without_fault) {
+    record(without_fault, {});
+    figures_.tolerance = {};
+  }
+
+  RowMeasurement measure(const std::vector<FaultForm>& forms) && {
+    if (row_ == Row::long_work && required_) try_whole_job(forms.front(), *required_);
+    if (row_ == Row::no_fault) {
+      try_whole_job(forms.front(), job_);
+      const search::Subject& subject = stage_.subject;
+      if (subject.workload) run(subject.scenario_of({*subject.workload}), search::kTrialSeed, {});
+    }
+
+    // Whatever a fault does to a holder has happened by then, so the rest of a job adds only cost.
+    const Duration long_job = std::min(job_, result_.largest + stage_.takeover + 3 * ttl_);
+    std::vector<std::pair<Experiment, Duration>> tried;  // Each with the tolerance that it left.
+    for (const Onset& onset : find_onsets(stage_, long_job, {})) {
+      const bool is_whole = onset.phase == kBeforeWrite || row_ == Row::no_fault;
+      for (const FaultForm& form : forms) {
+        if ((form.for_overlap & onset.phase) == 0) continue;
+        const Experiment experiment{
+            .form = &form, .onset = onset, .job = is_whole ? job_ : long_job};
+        find_overlap(experiment);
+        tried.emplace_back(experiment, figures_.tolerance);
+      }
+    }
+
+    // A smaller fault is not always milder, so each experiment must also meet the final size.
+    for (const auto& [experiment, tolerance] : tried) {
+      if (tolerance != figures_.tolerance) find_overlap(experiment);
+    }
+
+    const Duration short_job = std::min<Duration>(job_, stage_.short_job);
+    const auto onsets = find_onsets(stage_, short_job, {stage_.waiting_rival({})});
+    for (const FaultForm& form : forms) {
+      for (const Onset& onset : onsets) {
+        if ((form.for_recovery & onset.phase) == 0) continue;
+        Experiment experiment{.form = &form, .onset = onset, .heals = true, .job = short_job};
+        for (; experiment.seed <= seeds_for(experiment); ++experiment.seed) {
+          find_unused_time(experiment);
+        }
+      }
+    }
+
+    figures_.data = data();
+    figures_.unused = rounded_up(figures_.unused, ttl_);
+    if (is_tested_) result_.figures = figures_;
+    return std::move(result_);
+  }
+
+ private:
+  // -- Runs
+
+  // Simulates a run, and adds it to the row's figures. `size` is what it says about the tolerance.
+  WitnessPtr run(std::optional<model::Scenario> scenario, std::uint64_t seed, Duration size) {
+    Observation seen = scenario ? observe(stage_, *scenario, seed, size) : Observation();
+    result_.has_cut_runs |= !seen.is_complete;
+    const auto witness = std::make_shared<const Witness>(
+        Witness{std::move(scenario).value_or(model::Scenario()), seed, std::move(seen)});
+    if (!witness->scenario.clients.empty()) record(witness, size);
+    return witness;
+  }
+
+  WitnessPtr run(Experiment experiment) {
+    // Jitter moves a threshold by a few trips. A figure is therefore tried with a fault that is
+    // larger by that much. A requirement is not, because to miss it needs harm at its own size.
+    const Duration size = experiment.size;
+    if (size > Duration() && size != required_ && size != result_.largest) {
+      experiment.size += stage_.lead;
+    }
+    if (experiment.form->drops_packets && !experiment.heals && size != result_.largest) {
+      // The seed selects which packet TCP repeats latest: the first that is lost, which leaves up
+      // to a lead after the onset, or that of a retry.
+      const Duration outage =
+          experiment.seed == 1
+              ? size - stage_.lead
+              : stage_.timeout.value() * kPercentsOfTimeout.at(experiment.seed - 2) / 100;
+      experiment.seed = seed_of_slowest_tcp(outage);
+    }
+    if (row_ == Row::long_work) experiment.job = std::exchange(experiment.size, {});
+    return run(stage_.scenario_of(experiment), experiment.seed, size);
+  }
+
+  void record(const WitnessPtr& witness, Duration size) {
+    const Observation& seen = witness->seen;
+    for (const check::Finding& bug : seen.bugs) result_.bugs.try_emplace(bug.key(), witness);
+    has_ordered_tokens_ &= seen.has_ordered_tokens;
+    const bool did_work = seen.had_effect && (seen.has_promotion || !needs_promotion(row_));
+    is_tested_ |= seen.has_harm() || (did_work && seen.is_complete);
+
+    ByColumn<WitnessPtr>& witnesses = result_.witnesses;
+    if (!witnesses[Column::unused] || Duration(seen.measured.unused) > figures_.unused) {
+      figures_.unused = Duration(seen.measured.unused);
+      witnesses[Column::unused] = witness;
+      if (figures_.has_one_holder) witnesses.values.fill(witness);
+    }
+    if (!seen.has_harm()) return;
+
+    const bool is_first = std::exchange(figures_.has_one_holder, false);
+    const bool is_worse = seen.measured.data > witnesses[Column::data]->seen.measured.data;
+    if (is_first || is_worse) witnesses[Column::data] = witness;
+    if (is_first || size < harmful_size_ || (size == harmful_size_ && is_worse)) {
+      witnesses[Column::holders] = witness;
+      harmful_size_ = size;
+    }
+  }
+
+  Data data() const {
+    const model::GuardedSpec* const resource = stage_.parts.resource;
+    if (resource == nullptr || stage_.subject.scenario.lock.permits > 1) return Data::not_tested;
+    if (figures_.has_one_holder) return Data::safe;
+
+    const check::DataState worst = result_.witnesses[Column::data]->seen.measured.data;
+    if (worst == check::DataState::damaged) return Data::damaged;
+    const bool is_fenced = resource->fencing && resource->fence_reads && has_ordered_tokens_;
+    return is_fenced ? Data::fenced : Data::at_risk;
+  }
+
+  // Returns true if the row has two holders, and another run could still show worse data.
+  bool lacks_damage() const { return data() == Data::fenced || data() == Data::at_risk; }
+
+  // Runs a job of this length alone, and notes if it does not finish.
+  void try_whole_job(const FaultForm& no_fault, Duration length) {
+    const WitnessPtr alone =
+        run(stage_.scenario_of({.form = &no_fault, .job = length}), search::kTrialSeed, {});
+    const auto is_whole = [&](const Hold& hold) {
+      return hold.end - hold.begin >= length && (hold.has_written || !stage_.parts.resource);
+    };
+    if (std::ranges::any_of(alone->seen.holds_of_a, is_whole)) return;
+    if (alone->seen.is_complete) result_.unfinished_job = alone;
+    result_.has_cut_job = !alone->seen.is_complete && alone->seen.bugs.empty();
+  }
+
+  // -- Two holders
+
+  // Runs the experiment, and repeats it with a further rival at each dangerous instant. Returns the
+  // first run with harm, or null. In a repetition, `original` is the run without the last rival.
+  WitnessPtr attack(const Experiment& experiment, const Observation* original = nullptr) {
+    WitnessPtr first = run(experiment);
+    if (first->seen.has_harm()) {
+      if (experiment.size == result_.largest) try_earlier_write(experiment, first->seen);
+      return first;
+    }
+    if (experiment.rivals.size() == 2) return nullptr;
+
+    // A rival that got the lock can lose its key too, to a late command of A.
+    std::vector<Rival> rivals = first->seen.rivals_at_losses;
+    if (original != nullptr) {
+      std::erase_if(rivals, [&](const Rival& one) {
+        return std::ranges::count(original->rivals_at_losses, one.arrival, &Rival::arrival) > 0;
+      });
+    } else if (!experiment.heals) {
+      std::ranges::copy(first->seen.rivals_at_ends, std::back_inserter(rivals));
+      // Some locks treat a caller that has been waiting better than a new one.
+      if ((experiment.onset.phase & (kGranted | kBeforeRenewal)) != 0 &&
+          experiment.size == figures_.tolerance) {
+        rivals.push_back({Stage::kStart + stage_.lead, experiment.job + experiment.size});
+      }
+    }
+
+    for (const Rival& rival : rivals) {
+      Experiment contested = experiment;
+      contested.rivals.push_back(rival);
+      if (WitnessPtr harm = attack(contested, &first->seen)) return harm;
+    }
+    return nullptr;
+  }
+
+  // Repeats a run that had two holders but no damage, so that the first holder writes between the
+  // rival's read and its write. A holder with a shorter job also writes before it notices its loss.
+  void try_earlier_write(Experiment experiment, const Observation& seen) {
+    if (!lacks_damage() || experiment.rivals.empty()) return;
+    Experiment slow_rival = experiment;
+    slow_rival.rivals.back().arrival +=
+        std::chrono::floor<Ms>(std::max(Duration(), seen.after_overlap - stage_.lead));
+    run(slow_rival);
+
+    const Duration shorter = std::chrono::ceil<Ms>(seen.before_overlap) + stage_.round_trip;
+    if (!lacks_damage() || shorter >= experiment.job) return;
+    experiment.job = shorter;
+    run(experiment);
+  }
+
+  // Attacks at this size and, after harm, lowers the tolerance to the largest size without harm.
+  void try_size(Experiment experiment, Duration size) {
+    experiment.size = size;
+    const WitnessPtr harm = attack(experiment);
+    if (!harm || size > figures_.tolerance) return;
+
+    // The overlap usually shrinks with the fault, which predicts the threshold. A threshold that is
+    // close to that of an earlier onset is common too.
+    const Duration predicted =
+        rounded_down(std::max(Duration(), size - harm->seen.after_overlap - 2 * stage_.lead));
+    std::vector<Duration> guesses{rounded_down(size - Duration(1)), Ms(1),
+                                  predicted + step_of(predicted), predicted};
+    if (required_) guesses.push_back(*required_);
+
+    Duration safe{}, harmful = size;
+    while (!guesses.empty() || rounded_down(harmful - Duration(1)) > safe) {
+      experiment.size =
+          std::max(rounded_down((safe + harmful) / 2), rounded_down(safe + step_of(safe)));
+      if (!guesses.empty()) {
+        experiment.size = guesses.back();
+        guesses.pop_back();
+      }
+      if (experiment.size <= safe || experiment.size >= harmful) continue;
+      (attack(experiment) ? harmful : safe) = experiment.size;
+    }
+    figures_.tolerance = safe;
+  }
+
+  // Returns the sizes below the tolerance that may do harm although the tolerance does not. A lock
+  // notices a grant that comes after its timeout or its TTL, but not one that comes just before.
+  std::vector<Duration> sizes_just_unnoticed(const Experiment& experiment) const {
+    std::vector<Duration> limits;
+    const Phase phase = experiment.onset.phase;
+    const bool has_late_reply = experiment.form->delays_replies && phase != kBeforeRelease;
+    // A lock may keep a few percent of its TTL for clock drift.
+    const Duration lease = ttl_ - std::min(job_ / 2, ttl_ / 20);
+    if (has_late_reply || phase == kInAcquire) limits.push_back(lease);
+    if (has_late_reply && stage_.timeout) limits.push_back(*stage_.timeout);
+    // One limit may have to cover two round trips, and TCP can double an outage.
+    if (has_late_reply) limits.push_back(limits.back() / 2);
+
+    for (Duration& limit : limits) limit = rounded_down(limit - 2 * stage_.lead);
+    return limits;
+  }
+
+  // Returns the longest sleep between two jobs after which A still gets the lock, although a fault
+  // began after the first. Its second job then reaches furthest into the new master's time.
+  Duration latest_grant(Experiment experiment) {
+    const auto is_granted = [&](Duration idle) {
+      experiment.idle = idle;
+      return run(experiment)->seen.holds_of_a.size() > 1;
+    };
+    experiment.job = std::min<Duration>(job_, stage_.short_job);
+    experiment.later_jobs = 0;
+
+    Duration granted = stage_.lead, refused = stage_.takeover + stage_.lead;
+    if (is_granted(refused)) return refused;
+    if (!is_granted(granted)) return granted;
+    while (refused - granted > std::max<Duration>(stage_.lead, job_ / 50)) {
+      const Duration middle = std::chrono::floor<Ms>((granted + refused) / 2);
+      (is_granted(middle) ? granted : refused) = middle;
+    }
+    return granted;
+  }
+
+  void find_overlap(Experiment experiment) {
+    const Phase phase = experiment.onset.phase;
+    // Only a call that the fault has hit can leave something behind for the next one.
+    if ((phase & (kInAcquire | kBeforeRelease | kInRelease)) != 0) experiment.later_jobs = 1;
+    if (phase == kAfterRace)
+      experiment.rivals = {{.arrival = Stage::kStart, .job = experiment.job}};
+    if (phase == kBetweenJobs) experiment.earlier_jobs = 1;
+    experiment.waits = phase != kAfterRace && phase != kBetweenJobs;
+
+    for (; experiment.seed <= seeds_for(experiment); ++experiment.seed) {
+      if (!figures_.has_one_holder && figures_.tolerance == Duration() && !lacks_damage()) return;
+      if (phase == kBetweenJobs) {
+        experiment.idle = needs_promotion(row_) ? latest_grant(experiment) : stage_.lead;
+      }
+
+      if (figures_.has_one_holder || lacks_damage()) try_size(experiment, result_.largest);
+      std::vector<Duration> sizes = sizes_just_unnoticed(experiment);
+      if (required_) sizes.push_back(*required_);
+      if (!figures_.has_one_holder) sizes.insert(sizes.begin(), figures_.tolerance);
+      for (const Duration size : sizes) {
+        if (size > Duration() && size <= figures_.tolerance) try_size(experiment, size);
+      }
+    }
+  }
+
+  std::uint64_t seeds_for(const Experiment& experiment) const {
+    const Phase phase = experiment.onset.phase;
+    if (experiment.form->drops_packets && stage_.timeout && phase == kBeforeRenewal) {
+      return 1 + kPercentsOfTimeout.size();
+    }
+    if (phase == kAfterRace || phase == kDuringFsync) return kSeedsOfRace;
+    const bool elects = needs_promotion(row_) && search::failover_ms(stage_.subject.scenario) > 0;
+    return elects ? kSeedsOfElection : 1;
+  }
+
+  // -- The unused time
+
+  void find_unused_time(Experiment experiment) {
+    const Phase phase = experiment.onset.phase;
+    if (phase == kBetweenJobs) {
+      try_lost_release(experiment);
+      return try_lost_counter(experiment);
+    }
+    if (row_ == Row::server_clock) try_rejected_release(experiment);
+    if (needs_promotion(row_)) {
+      if (phase == kBeforeAcquire && row_ == Row::failover) try_lost_counter(experiment);
+      experiment.rivals = {stage_.waiting_rival({})};
+      experiment.rivals.front().arrival += experiment.job + experiment.form->promotes_after;
+      attack(experiment);
+    }
+
+    for (const Duration size : recovery_sizes(experiment)) {
+      // A key that the fault leaves behind blocks for the rest of its TTL, which may not beat the
+      // figure so far. But an acquire that is given up halfway can leave a key without a TTL.
+      const bool leaves_key = size > Duration() && phase != kWhileWaiting &&
+                              experiment.form->target == FaultForm::Target::holder;
+      const bool aborts_acquire = phase == kInAcquire && experiment.form->delays_replies &&
+                                  size > stage_.timeout && size / 2 < stage_.timeout;
+      if (leaves_key && !aborts_acquire && figures_.unused + size >= ttl_) continue;
+
+      experiment.rivals = {stage_.waiting_rival(size)};
+      // If the first rival is gone, a second shows what it has left behind.
+      if (phase == kWhileWaiting && (row_ == Row::client_crash || row_ == Row::cancel)) {
+        experiment.rivals.emplace_back(stage_.waiting_rival(size)).arrival += stage_.lead;
+      }
+      // A key that a late request creates blocks only those who come after it.
+      if (size > Duration() && (phase == kBeforeAcquire || phase == kInAcquire)) {
+        experiment.rivals.front().arrival += size + stage_.lead;
+      }
+      try_size(experiment, size);
+    }
+  }
+
+  // Returns a size that just outlasts a short job, and larger ones that outlast the client's
+  // timeout and its retries.
+  std::vector<Duration> recovery_sizes(const Experiment& experiment) const {
+    if (!info(row_).has_size) return {Duration()};
+    std::vector<Duration> sizes{stage_.short_job};
+    if (experiment.form->target == FaultForm::Target::servers) {
+      return {row_ == Row::long_work ? job_ : result_.largest};
+    }
+
+    if (experiment.onset.phase == kWhileWaiting) return {stage_.short_job, ttl_};
+    const Duration first = stage_.timeout.value_or(ttl_ / 4) + stage_.lead;
+    for (Duration size = std::chrono::ceil<Ms>(first); size < ttl_; size *= 2) {
+      sizes.push_back(size);
+      if (row_ != Row::outage) break;
+    }
+    return sizes;
+  }
+
+  // After its clock has jumped, a master takes its replicas to be lagging, for a part of the next
+  // second. With min-replicas-to-write, it then rejects writes. A keeps doing jobs through that
+  // time.
+  void try_rejected_release(Experiment experiment) {
+    const auto needs_replicas = [](const auto& server) { return server.min_replicas_to_write > 0; };
+    if (std::ranges::none_of(stage_.subject.scenario.servers, needs_replicas)) return;
+
+    constexpr Ms kUntilNextAck{1'000};
+    experiment.later_jobs = static_cast<int>(kUntilNextAck / experiment.job);
+    experiment.rivals = {stage_.waiting_rival({})};
+    experiment.rivals.front().arrival += kUntilNextAck;
+    for (; experiment.seed <= kSeedsOfRace; ++experiment.seed) {
+      try_size(experiment, result_.largest);
+    }
+  }
+
+  // Lets the servers save a key, and then lose its release. They sync their AOF once a second.
+  void try_lost_release(Experiment experiment) {
+    experiment.job = std::min<Duration>(job_, Ms(1'000) + stage_.lead);
+    experiment.rivals = {stage_.waiting_rival({})};
+    experiment.rivals.front().arrival += experiment.job + stage_.lead;
+    attack(experiment);
+  }
+
+  // Lets the servers lose what earlier jobs have written. If that includes a fencing counter, the
+  // resource rejects every job until the counter has caught up.
+  void try_lost_counter(Experiment experiment) {
+    const model::GuardedSpec* const resource = stage_.parts.resource;
+    experiment.earlier_jobs = resource != nullptr && resource->fencing ? kJobsBeforeLostCounter : 1;
+    if (experiment.onset.phase == kBetweenJobs) {
+      experiment.onset = after_jobs(stage_, experiment.earlier_jobs);
+    }
+    experiment.idle = stage_.lead + experiment.form->promotes_after;
+    if (run(experiment)->seen.has_ordered_tokens) {
+      // Attempts that fail while the servers recover may have raised the counter again.
+      experiment.idle += kResync;
+      if (experiment.earlier_jobs == 1 || run(experiment)->seen.has_ordered_tokens) return;
+    }
+
+    experiment.job = job_;
+    experiment.later_jobs = experiment.earlier_jobs;
+    run(experiment);
+  }
+
+  const Stage& stage_;
+  const Duration job_, ttl_ = stage_.parts.ttl;
+  const Row row_;
+  const std::optional<Duration> required_;
+
+  RowMeasurement result_;
+  Figures figures_;
+  Duration harmful_size_{};  // The smallest so far, once a run had harm.
+  bool is_tested_ = false, has_ordered_tokens_ = true;
+};
+
+}  // namespace
+
+Meter::Meter(const search::Subject& subject, Duration job)
+    : stage_(subject),
+      job_(job),
+      without_fault_(
+          RowMeter(stage_, job, Row::no_fault, {}).measure(forms_of(Row::no_fault, stage_))) {}
+
+std::optional<RowMeasurement> Meter::measure(Row row, std::optional<Duration> required,
+                                             const search::FaultFilter& filter) const {
+  if (row == Row::no_fault) return without_fault_;
+  std::vector<FaultForm> forms = forms_of(row, stage_);
+  const std::size_t removed = std::erase_if(forms, [&](const FaultForm& form) {
+    return !filter.allows_all(stage_.faults_of({.form = &form, .rivals = {Rival()}}));
+  });
+  if (forms.empty()) return std::nullopt;
+
+  // If the job is too long for the lock, the row `long work` says which length is not.
+  RowMeter meter(stage_, job_, row, required);
+  const bool has_harm = without_fault_.figures && !without_fault_.figures->has_one_holder;
+  if (has_harm && row != Row::long_work) {
+    meter.start_with_harm(without_fault_.witnesses[Column::data]);
+  }
+
+  RowMeasurement measured = std::move(meter).measure(forms);
+  measured.is_filtered = removed > 0;
+  return measured;
+}
+
+}  // namespace holdfast::suite

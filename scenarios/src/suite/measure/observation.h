@@ -1,0 +1,47 @@
+// Simulates one run for the table, and finds the instants at which a rival would be most dangerous.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "reports/check/finding.h"
+#include "reports/check/measurement.h"
+#include "scenarios/src/suite/measure/experiment.h"
+
+namespace holdfast::suite {
+
+// A critical section.
+struct Hold {
+  Duration begin{}, end{};
+  bool has_written = false;  // The resource has accepted its write.
+};
+
+struct Observation {
+  check::Measurement measured = {};
+  std::vector<check::Finding> bugs = {};
+  bool is_complete = false;  // False if the run exceeded the event budget, as in a busy loop.
+  bool had_effect = false;   // The run has no fault, or a fault took effect.
+  bool has_promotion = false;
+  bool has_ordered_tokens = true;  // The property token-order was not violated.
+  std::vector<Hold> holds_of_a = {};
+
+  // If there were two holders: for how long the first had been alone, and for how long it stayed.
+  Duration before_overlap{}, after_overlap{};
+
+  // Each comes when a key is lost or a master changes under a holder, and waits while that holds.
+  std::vector<Rival> rivals_at_losses = {};
+  // Each comes just before a holder leaves, or just before the first command after the fault runs.
+  // These need no knowledge of the lock's keys.
+  std::vector<Rival> rivals_at_ends = {};
+
+  bool has_harm() const {
+    return measured.two_holders || measured.data == check::DataState::damaged;
+  }
+};
+
+// `size` is that of the scenario's fault, or 0. Throws like SimRun::run().
+Observation observe(const Stage& stage, const model::Scenario& scenario, std::uint64_t seed,
+                    Duration size);
+
+}  // namespace holdfast::suite

@@ -1,0 +1,82 @@
+#include "scenarios/src/suite/measure/onsets.h"
+
+#include <algorithm>
+
+#include "reports/explain/commands.h"
+#include "scenarios/src/search/sites.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::suite {
+namespace {
+
+using search::at_hit;
+
+// Returns the times, counted from A's grant, at which A sends its first renewal, and the renewal
+// that ends its longest silence. Returns only one if they are the same, and none without renewals.
+std::vector<Duration> critical_renewals(const Stage& stage, const model::Scenario& scenario) {
+  simulated::SimRun run(scenario);
+  run.record_messages(search::kTrialSeed, 0);
+  const report::Record record(run.history());
+
+  std::vector<Duration> renewals;
+  Duration previous{}, longest = stage.round_trip;
+  for (const report::SentCommand& command : report::lock_commands(record)) {
+    const bool renews = command.call == history::Call::lease && command.message->writes;
+    if (!renews || command.grant == nullptr || record.actor(command.actor) != "A") continue;
+
+    const Duration sent(command.message->sent - command.grant->returned.at);
+    const Duration silence = sent - std::exchange(previous, sent);
+    if (silence <= longest + stage.lead) continue;  // The difference is only jitter.
+    longest = silence;
+    if (renewals.size() == 2) renewals.pop_back();
+    renewals.push_back(sent);
+  }
+  return renewals;
+}
+
+// Returns the phase of a command, or nullopt if no fault needs to begin there.
+std::optional<Phase> phase_of(const search::Site& site) {
+  const bool acquires = site.call == history::Call::acquire;
+  if (site.client == "B") return acquires ? std::optional(kWhileWaiting) : std::nullopt;
+  if (acquires) return kInAcquire;
+  const bool holds = site.call == history::Call::lease || site.call == history::Call::nested;
+  return holds ? kInRenewal : kInRelease;
+}
+
+}  // namespace
+
+std::vector<Onset> find_onsets(const Stage& stage, Duration job, const std::vector<Rival>& rivals) {
+  const FaultForm no_fault;
+  const auto scenario = stage.scenario_of({.form = &no_fault, .job = job, .rivals = rivals});
+
+  std::vector<Onset> onsets;
+  for (const Duration sent :
+       scenario ? critical_renewals(stage, *scenario) : std::vector<Duration>()) {
+    // The renewal may begin with other commands, such as a script that the server does not know.
+    const Ms before = std::chrono::floor<Ms>(sent) - stage.round_trip;
+    onsets.push_back({kBeforeRenewal, at_hit("A", Failpoint::acquired, 1, before)});
+  }
+
+  onsets.push_back({kGranted, at_hit("A", Failpoint::acquired, 1)});
+  if (stage.parts.resource != nullptr) {
+    onsets.push_back({kBeforeWrite, at_hit("A", Failpoint::before_write, 1)});
+  }
+  onsets.push_back({kBeforeAcquire, {.at = Stage::kStart - Ms(1)}});
+  onsets.push_back({kBeforeRelease, at_hit("A", Failpoint::before_release, 1)});
+  onsets.push_back({kAfterRace, {.at = Stage::kStart + stage.lead}});
+  onsets.push_back({kDuringFsync, at_hit("A", Failpoint::acquired, 3)});
+  onsets.push_back(after_jobs(stage, 1));
+  if (!scenario) return onsets;
+
+  for (const search::Site& site : find_sites(*scenario, search::SiteDetail::command).all) {
+    if (const auto phase = phase_of(site)) onsets.push_back({*phase, site.sent, site.between});
+  }
+  return onsets;
+}
+
+Onset after_jobs(const Stage& stage, int count) {
+  return {kBetweenJobs,
+          at_hit("A", Failpoint::released, static_cast<std::size_t>(count), stage.round_trip)};
+}
+
+}  // namespace holdfast::suite

@@ -1,0 +1,142 @@
+#include "scenarios/src/suite/render/table_page.h"
+
+#include <algorithm>
+#include <array>
+
+#include "reports/text/plain_text.h"
+#include "scenarios/src/suite/render/table_notes.h"
+#include "scenarios/src/suite/render/table_text.h"
+
+namespace holdfast::suite {
+namespace {
+
+using report::Html;
+using report::html;
+
+// The figure of a cell, and the limit that it is held to.
+struct Gauge {
+  Duration value;  // kForEver fills the bar.
+  std::optional<Duration> limit = {};
+  bool is_required = false;  // Otherwise the limit is the baseline's.
+};
+
+std::optional<Gauge> gauge_of(const Table& table, const TableRow& row, Column column) {
+  const bool has_bar = column == Column::holders ? info(row.id).has_size : column == Column::unused;
+  if (!has_bar || !row.measured.figures) return std::nullopt;
+  const auto value_of = [column](const Figures& figures) {
+    if (column == Column::unused) return figures.unused;
+    return figures.has_one_holder ? kForEver : figures.tolerance;
+  };
+
+  Gauge gauge{value_of(*row.measured.figures)};
+  gauge.is_required = row.compliance[column] != Compliance::not_required;
+  if (gauge.is_required) {
+    gauge.limit = column == Column::unused ? table.max_unused : row.survives.value().size;
+  } else if (row.before && value_of(*row.before) != kForEver) {
+    gauge.limit = value_of(*row.before);
+  }
+  return gauge;
+}
+
+// Returns the time that a whole bar of this column stands for. Only an unlimited figure fills it.
+Duration full_scale(const Table& table, Column column) {
+  Duration longest = table.ttl;
+  for (const TableRow& row : table.rows) {
+    const auto gauge = gauge_of(table, row, column);
+    if (gauge && gauge->value != kForEver) longest = std::max(longest, gauge->value);
+    if (gauge && gauge->limit) longest = std::max(longest, *gauge->limit);
+  }
+  return longest + longest / 5;
+}
+
+Html bar(const Gauge& gauge, Duration scale) {
+  const auto percent = [scale](Duration time) {
+    return 100 * (std::chrono::duration<double>(std::min(time, scale)) / scale);
+  };
+  Html limit;
+  if (gauge.limit) {
+    const char* const source = gauge.is_required ? "required" : "baseline";
+    limit = html(R"(<b class="{0}" style="left: {1:.1f}%" title="{0}: {2}"></b>)", source,
+                 percent(*gauge.limit), seconds_text(*gauge.limit));
+  }
+  return html(R"(<span class="bar"><i style="width: {:.1f}%"></i>{}</span>)", percent(gauge.value),
+              limit);
+}
+
+// Returns the colour of a cell, which shows its harm.
+const char* tone_of(const TableRow& row, Column column) {
+  if (row.misses(column) || row.regresses(column)) return "bad";
+  if (!row.measured.figures) return "plain";
+
+  const Figures& figures = *row.measured.figures;
+  if (column == Column::unused) return figures.unused == kForEver ? "bad" : "plain";
+  if (column == Column::data) {
+    constexpr std::array kTones{"plain", "good", "good", "warn", "bad"};
+    return kTones.at(static_cast<std::size_t>(figures.data));
+  }
+  if (figures.has_one_holder || figures.tolerance > Duration()) return "good";
+  return figures.data == Data::fenced ? "warn" : "bad";
+}
+
+Html cell(const Exploration& search, const TableRow& row, Column column) {
+  const Table& table = *search.table;
+  std::string text = cell_text(row, column);
+  if (text.empty()) return html("<td></td>");
+  if (const std::size_t arrow = text.find("->"); arrow != text.npos) text.replace(arrow, 2, "→");
+
+  Html content = text;
+  if (row.measured.figures) {
+    content = html(R"(<a href="{}.html">{}</a>)", page_name(search, row.evidence_of(column)), text);
+  }
+  if (const auto gauge = gauge_of(table, row, column)) {
+    content += bar(*gauge, full_scale(table, column));
+  }
+  return html(R"(<td class="{}">{}</td>)", tone_of(row, column), content);
+}
+
+}  // namespace
+
+Html table_card(const Exploration& search) {
+  const Table& table = *search.table;
+  Html rows, notes;
+  for (const TableRow& row : table.rows) {
+    Html cells;
+    for (const Column column : kColumns) cells += cell(search, row, column);
+    rows += html(R"(<tr class="{}"><th>{} <em>{}</em><small>{}</small></th>{}</tr>)",
+                 search.fails(row) ? "failing" : "", row.name(), remarks_text(row),
+                 info(row.id).meaning, cells);
+  }
+  for (const std::string& note : table_notes(search)) notes += html("<p>{}</p>", note);
+
+  return report::html_template(
+      "table.html", {{"title", table_title(search)},
+                     {"holders", column_title(table, Column::holders)},
+                     {"max_unused", table.max_unused ? seconds_text(*table.max_unused) : ""},
+                     {"has_requirement", search.has_requirement ? "yes" : ""},
+                     {"has_baseline", table.differences ? "yes" : ""},
+                     {"rows", rows},
+                     {"notes", notes}});
+}
+
+Html failing_row_cards(const Exploration& search) {
+  Html cards;
+  for (const TableRow& row : search.table->rows) {
+    if (!search.fails(row)) continue;
+    Html details;
+    for (const Detail& one : failure_details(search, row)) {
+      const Html text =
+          one.is_command ? html(R"(<code class="command">{}</code>)", one.text) : Html(one.text);
+      details += html("<dt>{}</dt><dd>{}</dd>", report::capitalized(one.label), text);
+    }
+    cards += html(R"(<section class="card"><h2 class="bad">{} <small>{}</small></h2>)"
+                  R"(<dl class="facts">{}</dl></section>)",
+                  failure_heading(row), search.file, details);
+  }
+  return cards;
+}
+
+std::string page_name(const Exploration& search, const CellEvidence& evidence) {
+  return search.output_name + "." + evidence.name;
+}
+
+}  // namespace holdfast::suite

@@ -1,0 +1,30 @@
+// Renders the tables of a test as text. A cell that differs from its baseline shows both values.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "scenarios/src/suite/exploration.h"
+
+namespace holdfast::suite {
+
+// Formats a figure in seconds, whatever its size: "0.3 s", "1800 s" or "for ever".
+std::string seconds_text(Duration figure);
+// Returns "stock.json: jobs of up to 5 s, TTL 30 s". `search` must have a table.
+std::string table_title(const Exploration& search);
+std::string column_title(const Table& table, Column column);
+// Returns "up to 25 s", "data damaged" or "0.3 s -> 30 s". The text may be empty.
+std::string cell_text(const TableRow& row, Column column);
+// Returns the row's requirement and verdict, such as "needs 10 s, MISSED" or "better".
+std::string remarks_text(const TableRow& row);
+// Returns all cells in words: "one holder up to 25 s, otherwise data damaged, lock unused for 1 s".
+std::string figures_text(const std::optional<Figures>& figures);
+// Returns a sentence about the sizes for which "yes" holds, or "" if no row with a size says so.
+std::string tried_sizes_text(const Table& table);
+
+// Both return "" if no search has a table. In a terminal, tables with the same job stand side by
+// side.
+std::string tables_for_terminal(const std::vector<Exploration>& explorations);
+std::string tables_as_markdown(const std::vector<Exploration>& explorations);
+
+}  // namespace holdfast::suite

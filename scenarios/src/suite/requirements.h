@@ -1,0 +1,30 @@
+// What a lock file requires of its lock:
+//
+// - Without a fault, the job finishes and has one holder. Every file requires this.
+// - The lock survives each fault in "survives": it has one holder, or fencing protects the data.
+// - No fault leaves the lock unused for longer than "max_unused".
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "scenarios/src/suite/table.h"
+
+namespace holdfast::suite {
+
+inline bool states_requirement(const model::Scenario& lock_file) {
+  return !lock_file.survives.empty() || lock_file.max_unused;
+}
+
+// Returns the rows that apply to the lock and its servers. Throws like SimRun::run().
+std::vector<Row> applicable_rows(const search::Subject& subject);
+
+// Returns an error for each entry of "survives" that the table cannot check. Throws like
+// SimRun::run().
+std::vector<model::ParseError> check_survives(const search::Subject& subject);
+
+// Measures a row, and compares it with the requirements. A row that could not be measured in full
+// misses them. Returns nullopt if Meter::measure() does.
+std::optional<TableRow> judged_row(const Meter& meter, Row id, const search::FaultFilter& filter);
+
+}  // namespace holdfast::suite

@@ -1,0 +1,227 @@
+#!/usr/bin/env python3
+"""Tries to refute the tables of `holdfast test` with random scenarios. See README.md."""
+
+import argparse
+import json
+import math
+import random
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from attacks import FAULTS, Attack
+from lock_files import Lock, draw_lock_file
+
+COLUMNS = ["one holder", "data", "unused"]
+SCENARIOS = 24  # For each cell of "one holder". If one attack in six hits, 24 find a false cell in 99 % of the audits.
+SHARES = {"one holder": 1, "data": 1 / 2, "unused": 1 / 3}  # Fewer attacks where the runs are longer.
+
+# Positions in a shard's list "checks". If they change, the tests of doctored tables fail.
+MUTUAL_EXCLUSION, LOST_UPDATE, STALE_WRITE = 0, 4, 7
+
+
+class AuditError(Exception):
+    """The audit could not do its work. This says nothing about the table."""
+
+
+def claims_of(row):
+    """Returns the columns in which a row promises something, each with the largest size that it covers, or 0."""
+    claims = {}
+    if row["one_holder"] or row["tolerance"]:
+        claims["one holder"] = row["tolerance"] or 0
+    if row["data"] in ("safe", "protected"):
+        claims["data"] = row["largest"] or 0
+    if row["unused"] is not None:
+        claims["unused"] = row["largest"] or 0
+    return claims if row["tested"] else {}
+
+
+def measurement_of(tally):
+    """Converts a shard's tally of one run into the form that `measured` has in report.json."""
+    violated = [check["violated"] > 0 for check in tally["checks"]]
+    return {"two_holders": violated[MUTUAL_EXCLUSION], "unused_ns": tally["unused"],
+            "data": "damaged" if violated[LOST_UPDATE] or violated[STALE_WRITE] else "safe"}
+
+
+def refutations(row, attack, measured):
+    """Returns the claim and the observation for each column of the row that an attack's result contradicts."""
+    claims, found = claims_of(row), {}
+    damaged = measured["data"] == "damaged"
+    if (measured["two_holders"] or damaged) and "one holder" in claims and attack.size <= claims["one holder"]:
+        claim = f"up to {row['tolerance']:g} s" if attack.size else "yes"
+        found["one holder"] = claim, "two holders" if measured["two_holders"] else "damaged"
+    if damaged and "data" in claims:
+        found["data"] = row["data"], "damaged"
+
+    unused = math.inf if measured["unused_ns"] is None else measured["unused_ns"] / 1e9
+    if attack.only_waiters and unused > unused_limit(attack.lock, row):
+        found["unused"] = f"{row['unused']:g} s", "for ever" if unused == math.inf else f"{unused:.2f} s"
+    return found
+
+
+def unused_limit(lock, row):
+    """Returns a row's unused time plus the resolution that the table states for it."""
+    return 1.1 * row["unused"] + 4 * lock.retry
+
+
+def draw_size(rng, limit, timeout=math.inf):
+    """Returns a size that is mostly at the limit, or just below a timeout, which can make longer delays harmless."""
+    if timeout < limit and rng.random() < 0.3:
+        return timeout * rng.uniform(0.9, 1)
+    return limit * rng.choice([1, 1, 1, 1, rng.uniform(0.9, 1), rng.uniform(0.02, 1)])
+
+
+class Audit:
+    """The audit of one lock file. It writes the scenarios that refute a cell into the folder `keep`."""
+
+    def __init__(self, program, lock_file, keep):
+        self.program, self.lock_file, self.keep = program, lock_file.resolve(), keep.resolve()
+        self.seed = random.Random(lock_file.stem).randrange(1, 10**6)
+        self.options = ["--allow-exec", "--seed", str(self.seed)]
+        self.refuted = {}  # A line of output for each (row, column).
+        self.counts = Counter()
+
+    def holdfast(self, report, *words):
+        """Runs the program, and returns the JSON file `report` from its output folder."""
+        with tempfile.TemporaryDirectory() as out:
+            done = subprocess.run([self.program, *words, "--jobs", "1", "--out", out], capture_output=True, text=True)
+            if done.returncode not in (0, 1) or not Path(out, report).exists():
+                output = done.stderr or done.stdout
+                raise AuditError(f"holdfast {words[0]} exited with {done.returncode}: {output[-1000:]}")
+            return json.loads(Path(out, report).read_text())
+
+    def record_table(self, rows=("all",)):
+        """Returns the lock and its table."""
+        options = [word for row in rows for word in ("--row", row)]
+        searches = self.holdfast("test/findings.json", "test", self.lock_file, *options)["searches"]
+        table = searches[0].get("table") if searches else None
+        if not table or not any(row["tested"] for row in table):
+            raise AuditError(f"holdfast test recorded no table for {self.lock_file}")
+        if unknown := {row["row"] for row in table} - set(FAULTS):
+            raise AuditError(f"the rows {sorted(unknown)} have no attack; add them to attacks.py")
+        return Lock(json.loads(self.lock_file.read_text()), searches[0]["work"]), table
+
+    def attack(self, lock, table, scenarios=SCENARIOS):
+        """Attacks each cell that promises something, and fills `refuted` and `counts`."""
+        rows = {row["row"]: row for row in table}
+        attacks = [attack for row in table for attack in self.draw_attacks(lock, row, scenarios)]
+        self.counts.update(column for row in table for column in claims_of(row))
+
+        for attack, tally in zip(attacks, self.run(attacks), strict=True):
+            if tally["checked"] + tally["vacuous"] != 1:
+                raise AuditError(f"this scenario did not run to its end: {self.save(attack, 'error')}")
+            self.counts.update(attacks=1, effective=int(not tally["vacuous_reason"]))
+            for column in refutations(rows[attack.row], attack, measurement_of(tally)):
+                if (attack.row, column) not in self.refuted:
+                    self.confirm(rows[attack.row], column, attack)
+
+    def draw_attacks(self, lock, row, scenarios):
+        claims = claims_of(row)
+        is_on_link = row["row"] in ("network delay", "outage")
+        timeout = lock.timeout if is_on_link else math.inf
+        for column, limit in claims.items():
+            if column == "data" and claims.get("one holder") == limit:
+                continue  # The attacks on "one holder" cover both cells.
+            rng = random.Random(f"{self.seed} {row['row']} {column}")
+            unused = unused_limit(lock, row) if column == "unused" else None
+            count = scenarios * SHARES[column]
+            if column == "one holder" and is_on_link:
+                count *= 2  # Only some of their modes and directions do harm.
+            for _ in range(math.ceil(count)):
+                yield Attack(rng, lock, row["row"], draw_size(rng, limit, timeout), unused)
+
+    def run(self, attacks):
+        """Returns a tally for each attack. A shard is much cheaper than a report, which explains each violation."""
+        if not attacks:
+            return []
+        with tempfile.TemporaryDirectory() as folder:
+            paths = [Path(folder, f"{i:06}.json") for i in range(len(attacks))]
+            for path, attack in zip(paths, attacks):
+                path.write_text(json.dumps(attack.scenario(self.lock_file)))
+            return self.holdfast("shard-1-of-1.json", "run", *paths, *self.options, "--shard", "1/1")["result"]
+
+    def confirm(self, row, column, attack):
+        """Saves and replays an attack whose tally contradicts a cell, and records what report.json says."""
+        path = self.save(attack, column)
+        trace = self.holdfast("report.json", "run", path, *self.options, "--trace")["scenarios"][0]["traces"][0]
+        found = refutations(row, attack, trace["check_result"]["measured"])
+        if column not in found:
+            raise AuditError(f"the report of {path} disagrees with its tally; check measurement_of()")
+
+        claim, observed = found[column]
+        if attack.size:
+            observed += f" at size {attack.size:.3f} s"
+        replay = f"holdfast run {path} {' '.join(self.options)}"
+        self.refuted[attack.row, column] = f"{attack.row} | {column} | claim: {claim} | observed: {observed} | {replay}"
+
+    def save(self, attack, label):
+        path = self.keep / f"{attack.row} {label} seed {self.seed}.json".replace(" ", "-")
+        path.write_text(json.dumps(attack.scenario(self.lock_file), indent=1))
+        return path
+
+
+def audit_file(arguments, number):
+    """Audits the drawn file with this number, or else --file. Returns the lines to print, and the counts."""
+    name = arguments.file.stem if arguments.file else number
+    keep = Path(tempfile.mkdtemp(prefix=f"{name}-", dir=arguments.keep))
+    lock_file = arguments.file or keep / f"lock-{number}.json"
+    if not arguments.file:
+        lock_file.write_text(json.dumps(draw_lock_file(number), indent=1))
+
+    audit = Audit(arguments.holdfast, lock_file, keep)
+    errors = []
+    try:
+        lock, table = audit.record_table(arguments.row or ["all"])
+        (keep / "table.json").write_text(json.dumps(table, indent=1))
+        audit.attack(lock, table, arguments.scenarios)
+    except (AuditError, OSError, json.JSONDecodeError) as error:
+        errors.append(f"ERROR file {name} | {error}")
+
+    lines = [f"REFUTED file {name} | {line}" for line in audit.refuted.values()] + errors
+    if not lines:
+        shutil.rmtree(keep)
+    audit.counts.update(f"refuted {column}" for _, column in audit.refuted)
+    audit.counts.update({"files": 1, "refuted files": int(bool(audit.refuted)), "errors": len(errors)})
+    return lines, audit.counts
+
+
+def parse_arguments(words):
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("holdfast", help="the program")
+    parser.add_argument("--first", type=int, default=0, help="the number of the first lock file")
+    parser.add_argument("--count", type=int, default=10, help="how many lock files to draw")
+    parser.add_argument("--file", type=Path, help="audit this lock file instead (JSON without comments)")
+    parser.add_argument("--row", action="append", choices=FAULTS, metavar="NAME", help="only this row; repeatable")
+    parser.add_argument("--scenarios", type=int, default=SCENARIOS, help="attacks on each cell of 'one holder'")
+    parser.add_argument("--jobs", type=int, default=1, help="lock files to audit in parallel")
+    parser.add_argument("--keep", type=Path, default=Path("reports-out/table-audit"), help="folder for the evidence")
+    return parser.parse_args(words)
+
+
+def main(words):
+    arguments = parse_arguments(words)
+    arguments.keep.mkdir(parents=True, exist_ok=True)
+    numbers = [None] if arguments.file else range(arguments.first, arguments.first + arguments.count)
+
+    totals = Counter()
+    with ThreadPoolExecutor(arguments.jobs) as pool:
+        for lines, counts in pool.map(lambda number: audit_file(arguments, number), numbers):
+            totals += counts
+            for line in lines:
+                print(line, flush=True)
+
+    for column in COLUMNS:
+        print(f"{column}: {totals[f'refuted {column}']} of {totals[column]} cells refuted")
+    print(f"{totals['attacks']} attacks; in {totals['effective']} of them, each fault had an effect")
+    print(f"{totals['refuted files']} of {totals['files']} lock files refuted, {totals['errors']} errors")
+    if totals["errors"]:
+        return 2
+    return 1 if totals["refuted files"] else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

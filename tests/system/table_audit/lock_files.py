@@ -1,0 +1,136 @@
+"""Draws lock files, and reads from a lock file what the attacks need to know."""
+
+import binascii
+import random
+import re
+from pathlib import Path
+
+WATCHDOG_DRIVER = Path(__file__).resolve().parents[2] / "bug_benchmark/mutation/watchdog/driver.py"
+
+# The last digit of a file's number selects its kind, so any ten files in a row cover all kinds.
+KINDS = ["one server", "replicas", "sentinel", "cluster", "redlock",
+         "semaphore", "replicas", "sentinel", "protocol", "driver"]
+PROTOCOLS = ["set-nx-px", "set-nx-px", "bare-del", "get-then-del", "get-then-expire", "setnx-expire",
+             "constant-value", "one-token-for-retries", "pxat-client-clock"]
+QUORUM_PROTOCOLS = ["redlock-unchecked", "redlock-wall-clock"]
+PROTOCOLS_WITH_STEPS = ["get-then-del", "get-then-expire", "setnx-expire", "semaphore-count-then-add"]
+UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600, "d": 86400}
+
+
+def duration(seconds):
+    return f"{round(seconds * 1e6)}us"
+
+
+def parse_duration(text, ttl=None):
+    number, unit = re.fullmatch(r"([\d.]+)([a-z]+)", text).groups()
+    return float(number) * (ttl if unit == "ttl" else UNITS[unit])
+
+
+def draw_servers(rng, topology):
+    """Returns the keys `servers` and `cluster` of a lock file."""
+    count = {"cluster": 3, "redlock": rng.choice([3, 3, 5])}.get(topology, 1)
+    disk = {"persistence": rng.choice(["none", "rdb", "aof_no", "aof_everysec", "aof_always", "aof_always"])}
+    servers = {f"n{i + 1}": dict(disk) for i in range(count)}
+    if topology in ("one server", "redlock"):
+        return {"servers": servers}
+
+    master = master_of_job(list(servers))
+    for i in range(rng.choice([1, 2])):
+        servers[f"r{i + 1}"] = disk | {"replica_of": master}
+    if rng.random() < 0.25:
+        servers[master] |= {"min_replicas_to_write": 1, "min_replicas_max_lag": rng.choice(["2s", "10s"])}
+
+    timeout = rng.choice(["1s", "2s", "5s"])
+    if topology == "cluster":
+        return {"servers": servers, "cluster": {"node_timeout": timeout}}
+    if topology == "sentinel":
+        servers[master] |= {"sentinels": 3, "down_after": timeout}
+    return {"servers": servers}
+
+
+def draw_built_in(rng, topology, servers):
+    lock = {"watchdog": rng.random() < 0.6, "fencing": rng.random() < 0.5}
+    if lock["fencing"]:
+        lock["fencing_clock"] = rng.random() < 0.6
+    if rng.random() < 0.3:
+        lock["wake"] = "publish"
+    if topology == "redlock" or (rng.random() < 0.2 and topology != "cluster"):
+        lock["durable_nodes"] = rng.random() < 0.4
+    if topology == "redlock":
+        lock |= {"algorithm": "redlock", "repair": rng.random() < 0.7}
+
+    replicas = sum("replica_of" in server for server in servers.values())
+    if replicas and rng.random() < 0.6:
+        lock["replicas"] = rng.randint(1, replicas)
+        if lock["watchdog"]:
+            lock["confirm_renewals"] = rng.random() < 0.6
+    return lock
+
+
+def draw_lock_file(number):
+    """Returns the lock file with this number. The same number always gives the same file."""
+    rng = random.Random(number)
+    kind = KINDS[number % len(KINDS)]
+    topology = rng.choice({"semaphore": ["one server", "replicas"], "driver": ["one server"],
+                           "protocol": ["one server", "replicas", "sentinel", "cluster", "redlock"]}.get(kind, [kind]))
+    file = draw_servers(rng, topology)
+
+    ttl = rng.choice([2, 3, 5, 10, 30])
+    if kind == "driver":
+        renews = number // len(KINDS) % 2 == 1
+        lock = {"driver": str(WATCHDOG_DRIVER) if renews else "redis-py", "watchdog": renews}
+    elif kind == "semaphore":
+        protocol = rng.choice(["semaphore"] * 3 + ["semaphore-count-then-add"])
+        lock = {"protocol": protocol, "permits": rng.choice([2, 3])}
+    elif kind == "protocol":
+        lock = {"protocol": rng.choice(QUORUM_PROTOCOLS if topology == "redlock" else PROTOCOLS)}
+        if lock["protocol"] == "get-then-expire":
+            ttl, lock["watchdog"] = 30, True  # The protocol prescribes both.
+    else:
+        lock = draw_built_in(rng, topology, file["servers"])
+
+    # At most 100 attempts per TTL keep the runs cheap.
+    retry = rng.choice([retry for retry in (0.05, 0.1, 0.2, 0.3, 0.5, 1) if ttl / 100 <= retry <= ttl / 5])
+    work = ttl * rng.choice([0.2, 0.5, 0.9, 1.5, 3] if lock.get("watchdog") else [0.1, 0.3, 0.5, 0.7, 0.9])
+    lock |= {"ttl": f"{ttl}s", "retry": f"{retry:g}s"}
+    return file | {"lock": lock, "work": f"{work:g}s", "abort_on_loss": rng.random() < 0.5}
+
+
+def master_of_job(masters):
+    """Returns the master of a Cluster that has the slot of the key `job`."""
+    slots = 16384
+    return masters[binascii.crc_hqx(b"job", 0) % slots * len(masters) // slots]
+
+
+class Lock:
+    """The facts about a lock file. All times are in seconds."""
+
+    def __init__(self, file, work):
+        settings, servers = file["lock"], file["servers"]
+        self.work = work
+        self.ttl = parse_duration(settings.get("ttl", "30s"))
+        self.retry = parse_duration(settings.get("retry", "200ms"), self.ttl)
+        self.is_driver = "driver" in settings
+        self.is_built_in = not self.is_driver and "protocol" not in settings
+        self.has_steps = settings.get("protocol") in PROTOCOLS_WITH_STEPS
+        self.watchdog = settings.get("watchdog", self.is_built_in)
+        self.permits = settings.get("permits", 1)
+        self.has_tokens = settings.get("fencing", False)
+        self.resource = next(iter(file.get("guarded", {}).values()), {"fencing": self.has_tokens})
+
+        masters = [name for name in servers if "replica_of" not in servers[name]]
+        self.masters = [master_of_job(masters)] if "cluster" in file else settings.get("nodes", masters)
+        self.replicas = [name for name in servers if servers[name].get("replica_of") == self.masters[0]]
+        sentinels = servers[self.masters[0]].get("sentinels", [])
+        if isinstance(sentinels, int):
+            sentinels = [f"s{i + 1}" for i in range(sentinels)]
+        self.hosts = [*servers, *sentinels]
+        self.fails_over = bool(sentinels) or "cluster" in file
+
+        # These only aim the attacks. They are the defaults of format.md, or the constants of WATCHDOG_DRIVER.
+        self.renewal_period = self.ttl / 3
+        self.timeout = min(self.ttl / 5, 2) if len(self.masters) == 1 else min(self.ttl / 20, 0.25)
+        if "request_timeout" in settings:
+            self.timeout = parse_duration(settings["request_timeout"], self.ttl)
+        if settings.get("driver") == str(WATCHDOG_DRIVER):
+            self.renewal_period, self.timeout = self.ttl / 4, 0.25
