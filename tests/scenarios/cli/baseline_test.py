@@ -238,7 +238,7 @@ class Rules(Locks):
     def test_update_keeps_the_baseline_of_another_tool(self):
         self.write("mylock.json", PLAIN)
         self.write(BASELINE, "[1]")
-        self.holdfast("test --update", status=2)
+        self.assertIn("did not write this file", self.holdfast("test --update", status=2))
         self.assertEqual(self.read(BASELINE), "[1]")
 
     def test_update_accepts_a_worse_result_but_no_bug(self):

@@ -52,6 +52,7 @@ class Outputs(Project):
             self.write(file, "mine")
         self.holdfast("test lock.json")
         self.assertEqual({self.read(file) for file in mine}, {"mine"})
+        self.assertIn("holdfast_findings", self.read("reports-out/test/findings.json"))
 
 
 class Baselines(Project):
