@@ -151,9 +151,9 @@ holdfast_tests(sim unit holdfast_sim
   LONG LuaSandbox.BuffersOutsideLuaAreLimited LuaSandbox.LongStringDelimiterIsLimitedByMemory
     *.ResumingWithoutMemory* *.MemoryIsReclaimedAfter* *.ExponentialEncoding* *.CatastrophicBacktracking*)
 add_subdirectory(conformance)
-holdfast_library(holdfast_tcp system/tcp/tcp_server.cc)
+holdfast_library(holdfast_tcp conformance/tcp/tcp_server.cc)
 target_link_libraries(holdfast_tcp PUBLIC holdfast_sim)
-add_executable(holdfast_tcp_server system/tcp/main.cc)
+add_executable(holdfast_tcp_server conformance/tcp/main.cc)
 target_link_libraries(holdfast_tcp_server PRIVATE holdfast_warnings holdfast_tcp)
 holdfast_tests(reports unit holdfast_reports)
 holdfast_command_test("browser: the HTML pages work in Chromium" long-live
@@ -177,7 +177,7 @@ holdfast_tests(scenarios/commands unit holdfast_sweep holdfast_search
   AND scenarios/commands/* scenarios/search scenarios/clients/external
   LONG *BoostedAccuracy* *.IntervalCoversCorrelated* PlannedTrials.AreValid* PlanGrid.EveryDeclaration*)
 holdfast_tests(scenarios/worlds/live live holdfast_live_analysis holdfast_tcp Hiredis::Hiredis
-  AND system/tcp scenarios/faults
+  AND conformance/tcp scenarios/faults
   LONG-LIVE LiveSentinels.* RoleWatcherTest.*)
 holdfast_tests(scenarios/cli unit holdfast_live
   LIVE *CtrlC* *TimeBudget* *.Interrupted* *.ReachesLive* *.HangingProcess* *.CompilerIs* *.IsThreeOnRedis*
@@ -213,7 +213,7 @@ target_link_libraries(holdfast_fingerprints PRIVATE holdfast_warnings holdfast_a
 target_compile_definitions(holdfast_fingerprints PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64)$")
-  add_subdirectory(runtime)
+  add_subdirectory(sim/runtime)
 endif()
 
 holdfast_python_tests(verdicts unit drivers/verdicts/verdicts_test.py
@@ -284,32 +284,32 @@ set_tests_properties("libraries: the documented matrix is current"
 set_tests_properties("libraries: every live scenario meets its expectations" PROPERTIES RUN_SERIAL ON)
 
 # The lock core under random faults.
-file(GLOB random_sources CONFIGURE_DEPENDS system/random/*.cc)
+file(GLOB random_sources CONFIGURE_DEPENDS lockcore/random/*.cc)
 list(FILTER random_sources EXCLUDE REGEX "_(test|main)\\.cc$")
 holdfast_library(holdfast_random_runs ${random_sources})
 target_link_libraries(holdfast_random_runs PUBLIC holdfast_search)
 target_compile_options(holdfast_random_runs PRIVATE -O0)  # A run spends its time in the simulator.
-holdfast_tests(system/random unit holdfast_random_runs
+holdfast_tests(lockcore/random unit holdfast_random_runs
   LONG *.EveryOmittedGuarantee* *.DocumentedGuaranteesHold)
-add_executable(holdfast_random system/random/random_main.cc)
+add_executable(holdfast_random lockcore/random/random_main.cc)
 target_link_libraries(holdfast_random PRIVATE holdfast_warnings holdfast_random_runs)
 
 # Other system tests.
-add_subdirectory(system/fidelity)
-holdfast_tests(system/kernel long-live holdfast_sim)
-add_subdirectory(system/mutants)
-add_subdirectory(system/suites)
-add_subdirectory(system/soak)
-holdfast_tests(system/soak long-live holdfast_live fmt::fmt)
+add_subdirectory(conformance/fidelity)
+holdfast_tests(conformance/kernel long-live holdfast_sim)
+add_subdirectory(lockcore/mutants)
+add_subdirectory(conformance/client_suites)
+add_subdirectory(lockcore/soak)
+holdfast_tests(lockcore/soak long-live holdfast_live fmt::fmt)
 target_sources(holdfast_soak_test PRIVATE
-  system/soak/verdict.cc system/soak/grant_record.cc system/soak/replica_progress.cc)
+  lockcore/soak/verdict.cc lockcore/soak/grant_record.cc lockcore/soak/replica_progress.cc)
 add_dependencies(holdfast_soak_test holdfast_soak)
 if(NOT HOLDFAST_SANITIZE)  # An unsanitized project cannot link sanitized libraries.
   holdfast_command_test("package: another project can install, find and link the library" long
-    bash tests/system/package/package_test.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}
+    bash tests/project/package/package_test.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}
       ${CMAKE_CURRENT_BINARY_DIR}/package ${CMAKE_CXX_COMPILER})
   holdfast_command_test("workflow: a finding fails CI in another checkout" unit
-    bash tests/system/package/workflow_test.sh ${PROJECT_BINARY_DIR})
+    bash tests/project/package/workflow_test.sh ${PROJECT_BINARY_DIR})
 endif()
 
 holdfast_python_tests(engine unit scenarios/cli/engine_test.py Gate)
@@ -322,7 +322,7 @@ holdfast_python_tests(deployments unit scenarios/cli/deployments_test.py Simulat
 holdfast_python_tests(deployments live scenarios/cli/deployments_test.py Live)
 holdfast_python_tests(baseline unit scenarios/cli/baseline_test.py Cases Protections Settings Rules Evidence)
 holdfast_python_tests(table unit scenarios/cli/table_test.py Tolerances Cells Jobs Requirements)
-holdfast_python_tests("table audit" unit system/table_audit/audit_test.py Sample Doctored)
+holdfast_python_tests("table audit" unit audits/table/audit_test.py Sample Doctored)
 holdfast_python_tests(baseline long scenarios/cli/baseline_test.py Twins Stability)
 holdfast_python_tests(baseline long-live scenarios/cli/baseline_test.py Live)
 holdfast_command_test("lock files: scenarios can share one" unit
@@ -335,19 +335,19 @@ holdfast_command_test("alternatives: the script derives the documented table" un
   ${python} tests/bench/alternatives_test.py)
 
 holdfast_command_test("package: without apt, the set-up script lists what it needs" unit
-  bash tests/system/package/without_apt_test.sh)
+  bash tests/project/package/without_apt_test.sh)
 holdfast_command_test("docs: the commands of the README print what is shown" unit
-  ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast>)
+  ${python} tests/project/docs/commands_test.py $<TARGET_FILE:holdfast>)
 holdfast_command_test("docs: the scenarios of the README give the results that are shown" live
-  ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast> Live)
+  ${python} tests/project/docs/commands_test.py $<TARGET_FILE:holdfast> Live)
 holdfast_command_test("docs: the tutorial and the README's finding in redsync work as shown" drivers
-  ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast> --drivers)
+  ${python} tests/project/docs/commands_test.py $<TARGET_FILE:holdfast> --drivers)
 set_tests_properties("docs: the tutorial and the README's finding in redsync work as shown"
   PROPERTIES TIMEOUT 1800)
 
 # The source rules and the test script.
-holdfast_tests(lint unit)
-target_sources(holdfast_lint_test PRIVATE lint/include_cycles.cc lint/rules.cc lint/source_tree.cc)
+holdfast_tests(project/lint unit)
+target_sources(holdfast_lint_test PRIVATE project/lint/include_cycles.cc project/lint/rules.cc project/lint/source_tree.cc)
 holdfast_command_test("run_ctest: retries are reported and hide no safety violation" unit
   bash tests/support/run_ctest_test.sh)
 holdfast_command_test("verdicts: no test of a verdict passes without a report" unit

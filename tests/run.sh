@@ -157,13 +157,13 @@ part_versions() {
 
 part_fidelity() {
   build release holdfast holdfast_fidelity_{events,client}
-  python3 -B tests/system/fidelity/compare_test.py build/release
+  python3 -B tests/conformance/fidelity/compare_test.py build/release
   local installed redis valkey
   installed=$(command -v redis-server || command -v redis-check-rdb)
   redis=$(newer_server redis-server)
   valkey=$(newer_server valkey-server)
   # shellcheck disable=SC2046,SC2086
-  python3 -B tests/system/fidelity/compare.py build/release $(seq ${HOLDFAST_SCENARIOS:-1 100}) \
+  python3 -B tests/conformance/fidelity/compare.py build/release $(seq ${HOLDFAST_SCENARIOS:-1 100}) \
     --server "$installed" --server "$redis" --server "$valkey"
 }
 
@@ -200,17 +200,17 @@ part_alternatives() {
   bash tests/scenarios/backends/alternatives_test.sh build/release/holdfast "${HOLDFAST_REPEAT:-1}"
 }
 
-part_tidy() { bash tests/lint/clang_tidy.sh; }
-part_fuzz() { bash tests/system/fuzz/run.sh 10; }
+part_tidy() { bash tests/project/lint/clang_tidy.sh; }
+part_fuzz() { bash tests/fuzz/run.sh 10; }
 
 part_arm64() {
   build release holdfast
-  bash tests/runtime/arm64/run.sh build/release/holdfast
+  bash tests/sim/runtime/arm64/run.sh build/release/holdfast
 }
 
 part_slurm() {
   build release holdfast
-  bash tests/system/slurm/run.sh build/release/holdfast
+  bash tests/project/slurm/run.sh build/release/holdfast
 }
 
 part_ci() {
@@ -218,13 +218,13 @@ part_ci() {
   local prefix=$PWD/build/actionlint
   [ -x "$prefix/bin/actionlint" ] || install_from_conda_forge "$prefix" actionlint
   build release holdfast
-  /usr/bin/python3 -B tests/system/ci/workflows_test.py build/release "$prefix/bin/actionlint"
+  /usr/bin/python3 -B tests/project/ci/workflows_test.py build/release "$prefix/bin/actionlint"
 }
 
 in_clean_roots() {  # default Debian releases, check...
   local release
   for release in ${HOLDFAST_DEBIAN:-$1}; do
-    bash tests/system/package/clean_root.sh "$release" "${@:2}"
+    bash tests/project/package/clean_root.sh "$release" "${@:2}"
   done
 }
 
@@ -259,7 +259,7 @@ part_builds() {
   local objects fmt=$PWD/build/fmt-12
   [ -d "$fmt/lib/cmake/fmt" ] || install_from_conda_forge "$fmt" fmt=12
   quietly cmake --preset dev -B build/separate -DCMAKE_CXX_LINKER_LAUNCHER=true -Dfmt_DIR="$fmt/lib/cmake/fmt" \
-    -DCMAKE_CXX_COMPILER_LAUNCHER="bash;$PWD/tests/lint/syntax_only_launcher.sh"
+    -DCMAKE_CXX_COMPILER_LAUNCHER="bash;$PWD/tests/project/lint/syntax_only_launcher.sh"
   ln -sf /bin/true build/separate/holdfast  # The build runs this program to make its manual page.
   mapfile -t objects < <(ninja -C build/separate -t targets all | grep -v /mutants/ | sed -n 's/: CXX_COMPILER.*//p')
   quietly ninja -C build/separate --quiet -k 0 -j "$(nproc)" "${objects[@]}"

@@ -74,7 +74,7 @@ jobs:
       - run: |
           tar -xf prefix.tar
           bash scenarios/package/install.sh --dependencies
-          prefix/bin/holdfast test scenarios/examples/explore/${{ matrix.lock }}.json \
+          prefix/bin/holdfast test scenarios/examples/locks/${{ matrix.lock }}.json \
             --budget "$BUDGET" --seed "$GITHUB_RUN_NUMBER" --shard ${{ matrix.shard }}/4 --out shards
       - uses: actions/upload-artifact@v4
         with:

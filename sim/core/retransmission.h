@@ -1,6 +1,6 @@
 // When TCP sends a lost packet again. Data that a partition has swallowed arrives at the first
 // retransmission after the partition, not at its end. The simulated network and the proxy of live
-// runs both follow this rule, and tests/system/kernel/ compares it with real packet loss.
+// runs both follow this rule, and tests/conformance/kernel/ compares it with real packet loss.
 #pragma once
 
 #include <algorithm>

@@ -9,7 +9,7 @@ import sys
 import tempfile
 import time
 
-EXAMPLE = os.path.join(os.path.dirname(__file__), "../../scenarios/examples/explore/single.json")
+EXAMPLE = os.path.join(os.path.dirname(__file__), "../../scenarios/examples/locks/single.json")
 
 
 def measure(runs, jobs):

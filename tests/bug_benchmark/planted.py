@@ -6,8 +6,8 @@ import pathlib
 
 from entries import ROOT
 
-EXAMPLES = ROOT / "scenarios/examples/explore"
-CORRECT = ROOT / "tests/system/random/correct"
+EXAMPLES = ROOT / "scenarios/examples/locks"
+CORRECT = ROOT / "tests/lockcore/random/correct"
 DRIVERS = ROOT / "tests/drivers/locks"
 
 # The finding that each broken lock must get.

@@ -11,8 +11,8 @@
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/search/search.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
+#include "tests/lockcore/random/correct_locks.h"
 #include "tests/scenarios/worlds/simulated/encoded_locks.h"
-#include "tests/system/random/correct_locks.h"
 
 namespace holdfast {
 namespace {

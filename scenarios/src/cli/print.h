@@ -1,6 +1,6 @@
 // All terminal output of the program. Any text may quote a scenario, a history or a driver, so
-// every printed line is escaped with report::escape_terminal(). tests/lint forbids other ways to
-// print.
+// every printed line is escaped with report::escape_terminal(). tests/project/lint forbids other
+// ways to print.
 #pragma once
 
 #include <chrono>

@@ -343,7 +343,7 @@ def check(name, example, folder):
 def properties_with_twins():
     """Returns the properties for which some test has a broken lock and its correct twin."""
     found = {"final-check", "keeps-working"}  # tests/applications has broken and fixed programs.
-    found.add("truthful-outcome")  # Only the lock core has it. Its twins are in tests/system/mutants.
+    found.add("truthful-outcome")  # Only the lock core has it. Its twins are in tests/lockcore/mutants.
     for file in (ROOT / "scenarios/catalogue").rglob("*.json"):
         document = read_scenario(file)
         expect = document["expect"] if isinstance(document.get("expect"), dict) else {}

@@ -1,4 +1,4 @@
-// Tests --shard and `holdfast merge`. tests/system/slurm runs them on a real scheduler.
+// Tests --shard and `holdfast merge`. tests/project/slurm runs them on a real scheduler.
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 

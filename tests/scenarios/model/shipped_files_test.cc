@@ -44,7 +44,7 @@ TEST(Catalogue, ListsSubfoldersInSortedOrder) {
 
 TEST(Catalogue, ScenariosAndNegativeControlsParse) {
   const std::string mutants =
-      read_text_file(HOLDFAST_SOURCE_DIR "/tests/system/mutants/scenarios.json").value();
+      read_text_file(HOLDFAST_SOURCE_DIR "/tests/lockcore/mutants/scenarios.json").value();
   for (const std::string& file : all_files()) {
     const Scenario scenario = read(file);
     EXPECT_EQ(scenario.name, stem(file)) << file;

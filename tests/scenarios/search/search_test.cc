@@ -30,7 +30,7 @@ using Overrides = std::map<std::string, std::string>;
 const std::string kScenarios = HOLDFAST_SOURCE_DIR "/scenarios/";
 
 Subject example(const std::string& name, const Overrides& set = {}) {
-  const std::string file = kScenarios + "examples/explore/" + name + ".json";
+  const std::string file = kScenarios + "examples/locks/" + name + ".json";
   return std::get<Subject>(parse_subject(model::read_text_file(file).value_or(""), file, set));
 }
 
@@ -147,7 +147,7 @@ TEST(TrialText, KeepsEveryOption) {
 
 // The search does not parse its trials, but a finding must be a valid file with the same run.
 TEST(Swarm, GeneratesOnlyTrialsThatTheParserAccepts) {
-  for (const std::string& file : model::json_files(kScenarios + "examples/explore")) {
+  for (const std::string& file : model::json_files(kScenarios + "examples/locks")) {
     const Subject subject = example(model::stem(file));
     for (std::uint64_t i = 0; i < 100; ++i) {
       const auto scenario = subject.scenario_of(random_trial(subject, {}, 1, i));
@@ -158,7 +158,7 @@ TEST(Swarm, GeneratesOnlyTrialsThatTheParserAccepts) {
 }
 
 TEST(PlannedTrials, AreValidFilesInWhichAClientGetsTheLock) {
-  for (const std::string& file : model::json_files(kScenarios + "examples/explore")) {
+  for (const std::string& file : model::json_files(kScenarios + "examples/locks")) {
     const Subject subject = example(model::stem(file));
     const std::vector<PlannedTrial> trials = plan_trials(subject, {});
     EXPECT_GT(trials.size(), 25U);
@@ -370,7 +370,7 @@ TEST(Swarm, BlamesNoCorrectProtocol) {
 }
 
 TEST(Swarm, BlamesTheLockLibraryInNoExample) {
-  for (const std::string& file : model::json_files(kScenarios + "examples/explore")) {
+  for (const std::string& file : model::json_files(kScenarios + "examples/locks")) {
     expect_no_bug(example(model::stem(file)), 20);
   }
 }
