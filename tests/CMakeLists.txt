@@ -163,8 +163,8 @@ holdfast_command_test("browser: the HTML pages work in Chromium" long-live
 holdfast_tests(scenarios/model unit holdfast_model)
 holdfast_command_test("model: shipped files match the JSON schemas" unit
   ${python} tests/scenarios/model/schema_validation_test.py)
-holdfast_tests(scenarios/worlds/simulated unit holdfast_analysis fmt::fmt
-  AND scenarios/analysis scenarios/traffic
+holdfast_tests(scenarios/run unit holdfast_run fmt::fmt
+  AND scenarios/clients scenarios/replay scenarios/traffic scenarios/worlds/common scenarios/worlds/simulated
   LONG *.ReportOfTenThousand*)
 foreach(shard 1/4 2/4 3/4 4/4)
   set(name "analysis: every cause has an example, shard ${shard}")
@@ -173,10 +173,10 @@ foreach(shard 1/4 2/4 3/4 4/4)
   set_tests_properties(${name} PROPERTIES COST 100)
 endforeach()
 holdfast_command_test("docs: the generated vocabulary is up to date" unit ${python} tests/support/vocabulary.py)
-holdfast_tests(scenarios/commands unit holdfast_sweep holdfast_search
-  AND scenarios/commands/* scenarios/search scenarios/clients/external
+holdfast_tests(scenarios/search unit holdfast_sweep holdfast_search
+  AND scenarios/clients/external scenarios/engine scenarios/plan scenarios/sweep
   LONG *BoostedAccuracy* *.IntervalCoversCorrelated* PlannedTrials.AreValid* PlanGrid.EveryDeclaration*)
-holdfast_tests(scenarios/worlds/live live holdfast_live_analysis holdfast_tcp Hiredis::Hiredis
+holdfast_tests(scenarios/worlds/live live holdfast_live_run holdfast_tcp Hiredis::Hiredis
   AND conformance/tcp scenarios/faults
   LONG-LIVE LiveSentinels.* RoleWatcherTest.*)
 holdfast_tests(scenarios/cli unit holdfast_live
@@ -208,8 +208,8 @@ set(name "catalogue: every scenario meets its expectations on real Redis")
 holdfast_command_test(${name} long-live
   holdfast run scenarios/catalogue --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-catalogue)
 set_tests_properties(${name} PROPERTIES PROCESSORS 2 COST 1000)  # The longest test starts first.
-add_executable(holdfast_fingerprints scenarios/analysis/fingerprints.cc)
-target_link_libraries(holdfast_fingerprints PRIVATE holdfast_warnings holdfast_analysis)
+add_executable(holdfast_fingerprints scenarios/run/fingerprints.cc)
+target_link_libraries(holdfast_fingerprints PRIVATE holdfast_warnings holdfast_run)
 target_compile_definitions(holdfast_fingerprints PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64)$")

@@ -3,7 +3,7 @@
 find_package(benchmark REQUIRED)
 file(GLOB bench_sources CONFIGURE_DEPENDS *_bench.cc)
 add_executable(holdfast_bench ${bench_sources})
-target_link_libraries(holdfast_bench PRIVATE holdfast_warnings holdfast_analysis holdfast_sim benchmark::benchmark_main)
+target_link_libraries(holdfast_bench PRIVATE holdfast_warnings holdfast_run holdfast_sim benchmark::benchmark_main)
 target_compile_definitions(holdfast_bench PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
 find_path(NS3_INCLUDE ns3/simulator.h PATH_SUFFIXES ns3.37)

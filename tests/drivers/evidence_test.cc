@@ -12,7 +12,7 @@
 #include "scenarios/src/search/search.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 #include "tests/lockcore/random/correct_locks.h"
-#include "tests/scenarios/worlds/simulated/encoded_locks.h"
+#include "tests/scenarios/worlds/common/encoded_locks.h"
 
 namespace holdfast {
 namespace {
@@ -98,7 +98,7 @@ TEST(Evidence, CorrectedVersionsOfTheRegressionsPass) {
 
 TEST(Evidence, LockThatBlocksWithoutATimeLimitHasNoBug) {
   model::allow_exec();
-  const auto subject = std::get<search::Subject>(search::parse_subject(
+  const auto subject = std::get<plan::Subject>(plan::parse_subject(
       R"({ "servers": { "n1": {} },
            "lock": { "driver": "waiter-oversleeps.py", "ttl": "2s",
                      "options": { "fixed": true } } })",
@@ -169,7 +169,7 @@ TEST(Evidence, GeneratedEvictionHitsAHashedKey) {
   model::allow_exec();
   const std::string file = kDriverTests + "locks/ok-js-watchdog-sha1.json";
   const auto subject =
-      std::get<search::Subject>(search::parse_subject(model::read_text_file(file).value(), file));
+      std::get<plan::Subject>(plan::parse_subject(model::read_text_file(file).value(), file));
   const auto result = search::search(subject, {.filter = {.kinds = {"evict"}}, .runs = 30});
   EXPECT_TRUE(result.examples.contains("limit-eviction"));
 }

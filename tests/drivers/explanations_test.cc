@@ -3,11 +3,11 @@
 
 #include <string>
 
-#include "scenarios/src/analysis/recorded_runs.h"
 #include "scenarios/src/model/files/trust.h"
 #include "scenarios/src/model/read/parse.h"
+#include "scenarios/src/replay/recorded_runs.h"
 
-namespace holdfast::analysis {
+namespace holdfast::replay {
 namespace {
 
 report::Excuse cause_under(const std::string& fault) {
@@ -54,4 +54,4 @@ TEST(DriverHistory, EndsWithTheRunWhileRepliesAreBeingDropped) {
 }
 
 }  // namespace
-}  // namespace holdfast::analysis
+}  // namespace holdfast::replay

@@ -12,7 +12,7 @@
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/files/trust.h"
-#include "scenarios/src/search/random_faults.h"
+#include "scenarios/src/plan/random_faults.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::external {
@@ -36,19 +36,19 @@ std::vector<std::string> simulated_drivers() {
 }
 
 // Returns each combination of servers and watchdog that the driver supports.
-std::vector<search::Subject> supported_subjects(const std::string& name) {
+std::vector<plan::Subject> supported_subjects(const std::string& name) {
   const auto topologies = nlohmann::json::parse(R"([
       { "n1": {} },
       { "n1": {}, "n2": {}, "n3": {} },
       { "n1": { "sentinels": 3, "down_after": "1s" }, "n1r": { "replica_of": "n1" } } ])");
-  std::vector<search::Subject> subjects;
+  std::vector<plan::Subject> subjects;
   for (const auto& servers : topologies) {
     for (const bool watchdog : {false, true}) {
       const nlohmann::json file = {
           {"servers", servers},
           {"lock", {{"driver", name}, {"ttl", "2s"}, {"watchdog", watchdog}}}};
       try {
-        auto subject = std::get<search::Subject>(search::parse_subject(file.dump(), "test.json"));
+        auto subject = std::get<plan::Subject>(plan::parse_subject(file.dump(), "test.json"));
         check_drivers(subject.scenario);
         external::check_drivers(subject.scenario);
         subjects.push_back(std::move(subject));
@@ -64,25 +64,24 @@ class DriverFingerprints : public testing::TestWithParam<std::string> {
  protected:
   // Runs the seeds from `first` up to `end` forwards and backwards, each with its own random
   // faults. Only the first order may use the step cache.
-  void compare_orders(const search::Subject& subject, std::uint64_t first, std::uint64_t end) {
+  void compare_orders(const plan::Subject& subject, std::uint64_t first, std::uint64_t end) {
     std::vector<std::uint64_t> forwards;
     for (std::uint64_t seed = first; seed < end; ++seed)
       forwards.push_back(fingerprint(subject, seed, /*uses_cache=*/true));
     for (std::uint64_t seed = end; seed-- > first;) {
       EXPECT_EQ(fingerprint(subject, seed, /*uses_cache=*/false), forwards[seed - first])
-          << "seed " << seed << " of "
-          << subject.file_text(search::trial_text(trial(subject, seed)));
+          << "seed " << seed << " of " << subject.file_text(plan::trial_text(trial(subject, seed)));
     }
   }
 
   std::uint64_t runs_with_grant_and_fault_ = 0;
 
  private:
-  static model::Scenario trial(const search::Subject& subject, std::uint64_t seed) {
+  static model::Scenario trial(const plan::Subject& subject, std::uint64_t seed) {
     return subject.scenario_of(random_trial(subject, {}, seed, 0)).value();
   }
 
-  std::uint64_t fingerprint(const search::Subject& subject, std::uint64_t seed, bool uses_cache) {
+  std::uint64_t fingerprint(const plan::Subject& subject, std::uint64_t seed, bool uses_cache) {
     const model::Scenario model = trial(subject, seed);
     simulated::SimRun run(model);
     if (!uses_cache) run.bypass_step_cache();

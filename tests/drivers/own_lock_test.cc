@@ -17,7 +17,7 @@ namespace {
 std::string group_with(const nlohmann::json& options,
                        const std::vector<model::FaultSpec>& faults = {}) {
   model::allow_exec();
-  const auto subject = std::get<Subject>(parse_subject(
+  const auto subject = std::get<plan::Subject>(plan::parse_subject(
       R"({ "servers": { "n1": {} },
         "lock": { "driver": "reused_token.py", "ttl": "2s", "retry": "100ms" },
         "clients": {
@@ -28,13 +28,15 @@ std::string group_with(const nlohmann::json& options,
       HOLDFAST_SOURCE_DIR "/tests/drivers/explore/own.json", {{"/lock/options", options.dump()}}));
   const auto scenario = subject.scenario_of({subject.workload.value(), faults}).value();
   simulated::SimRun run(scenario);
-  const auto violations = engine::classify(scenario, run.history(), run.run(kTrialSeed));
+  const auto violations = engine::classify(scenario, run.history(), run.run(plan::kTrialSeed));
   return violations.empty() ? "" : violations.front().slug();
 }
 
 TEST(OwnLock, ReusedTokenIsBlamedOnlyWhenAnotherClientsKeyIsDeleted) {
-  const model::FaultSpec pause{
-      .effect = model::Pause{}, .target = "A", .when = {.at = Ms(500)}, .duration = Ms(2'000)};
+  const model::FaultSpec pause{.effect = model::Pause{},
+                               .target = "A",
+                               .when = {.at = plan::Ms(500)},
+                               .duration = plan::Ms(2'000)};
   EXPECT_EQ(group_with({{"value", "1"}}), "");
   EXPECT_EQ(group_with({{"value", "1"}}, {pause}), "bug-shared-token");
   EXPECT_EQ(group_with({{"value", "worker-{}"}}), "");
@@ -43,7 +45,8 @@ TEST(OwnLock, ReusedTokenIsBlamedOnlyWhenAnotherClientsKeyIsDeleted) {
 
 TEST(OwnLock, VerdictAfterAFlushDoesNotNeedTheToken) {
   // It precedes B's acquire, and so cannot excuse the loss of B's key.
-  const model::FaultSpec flush{.effect = model::Flush{}, .target = "n1", .when = {.at = Ms(500)}};
+  const model::FaultSpec flush{
+      .effect = model::Flush{}, .target = "n1", .when = {.at = plan::Ms(500)}};
   for (const bool hide : {false, true}) {
     EXPECT_EQ(group_with({{"value", "worker-{}"}, {"hide_token", hide}}, {flush}),
               "limit-eviction");
@@ -54,7 +57,7 @@ TEST(OwnLock, VerdictAfterAFlushDoesNotNeedTheToken) {
 
 TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {
   model::allow_exec();
-  const auto subject = std::get<Subject>(parse_subject(
+  const auto subject = std::get<plan::Subject>(plan::parse_subject(
       R"({ "servers": { "n1": {} },
         "clients": { "A": [ { "acquire": "k", "wait": "0s" }, { "release": "k" } ] },
         "lock": { "driver": "reused_token.py", "ttl": "200ms", "retry": "100ms",
@@ -70,7 +73,7 @@ TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {
 TEST(OwnLock, SemaphoreIsCorrectWithItsOwnPermitsAndRejectedWithOthers) {
   model::allow_exec();
   const auto search_with = [](const std::string& permits) {
-    const auto subject = std::get<Subject>(parse_subject(
+    const auto subject = std::get<plan::Subject>(plan::parse_subject(
         R"({ "servers": { "n1": {} }, "lock": { "driver": "two-permits.js", "ttl": "10s" } })",
         HOLDFAST_SOURCE_DIR "/tests/drivers/regressions/own.json", {{"/lock/permits", permits}}));
     return search(subject, {.filter = {{}, 0}, .runs = 20});
@@ -88,8 +91,8 @@ TEST(OwnLock, DefaultSearchFindsTheRaceInEachStarter) {
   for (const char* starter : {"python/starter.py", "node/starter.js", "php/starter.php"}) {
     std::string text = model::kStarterLockFile;
     text.replace(text.find("NAME"), 4, starter);
-    const auto subject =
-        std::get<Subject>(parse_subject(text, HOLDFAST_SOURCE_DIR "/scenarios/drivers/own.json"));
+    const auto subject = std::get<plan::Subject>(
+        plan::parse_subject(text, HOLDFAST_SOURCE_DIR "/scenarios/drivers/own.json"));
     bool found = false;
     SearchOptions options{.runs = 200, .should_stop = [&] { return found; }};
     options.on_run = [&](const auto& violations) {

@@ -14,7 +14,8 @@ namespace {
 void expect_rediscovery(const std::string& name, const std::string& group,
                         bool needs_fault = true) {
   const std::string file = HOLDFAST_SOURCE_DIR "/tests/drivers/explore/" + name + ".json";
-  const auto subject = std::get<Subject>(parse_subject(model::read_text_file(file).value(), file));
+  const auto subject =
+      std::get<plan::Subject>(plan::parse_subject(model::read_text_file(file).value(), file));
 
   bool found = false;
   SearchOptions options{.runs = 2'000};

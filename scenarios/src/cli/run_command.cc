@@ -11,9 +11,6 @@
 #include "reports/render/formats.h"
 #include "reports/render/outcome.h"
 #include "reports/render/write.h"
-#include "scenarios/src/analysis/expectations.h"
-#include "scenarios/src/analysis/expected_milestones.h"
-#include "scenarios/src/analysis/negative_controls.h"
 #include "scenarios/src/cli/command_line.h"
 #include "scenarios/src/cli/output_copy.h"
 #include "scenarios/src/cli/parse_arguments.h"
@@ -25,6 +22,9 @@
 #include "scenarios/src/model/json/overrides.h"
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/model/scale.h"
+#include "scenarios/src/run/expectations.h"
+#include "scenarios/src/run/expected_milestones.h"
+#include "scenarios/src/run/negative_controls.h"
 #include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/live/backends/redis/existing_servers.h"
 #include "scenarios/src/worlds/live/backends/redis/server_binary.h"
@@ -246,7 +246,7 @@ std::optional<std::string> check_live_scale(const Scenario& scenario, const RunO
   }
 
   if (scale >= 1) return std::nullopt;
-  const auto lost = analysis::milestone_lost_at_scale(scenario, scale);
+  const auto lost = run::milestone_lost_at_scale(scenario, scale);
   if (!lost) return std::nullopt;
   return fmt::format(
       "{}: scale {} changes the outcome: at full scale {}, but not at this scale, because request "
@@ -332,7 +332,7 @@ bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions
 
     // Each negative control must be a valid scenario, too.
     for (const auto& control : scenario.negative_controls) {
-      const auto parsed = analysis::parse_control(scenario, control);
+      const auto parsed = run::parse_control(scenario, control);
       if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
         print_all({errors->front()});
         good = false;
@@ -388,7 +388,7 @@ report::ScenarioResult run_simulated(const Scenario& scenario, const RunOptions&
     engine::Tally failed;
     failed.totals.runs = failed.environment_failures = 1;
     failed.environment_failure = missing.what();
-    return analysis::conclude(scenario, history::World::sim, options.seed, failed);
+    return run::conclude(scenario, history::World::sim, options.seed, failed);
   }
 }
 

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include "scenarios/src/analysis/live/live_result.h"
 #include "scenarios/src/cli/parse_arguments.h"
-#include "scenarios/src/engine/scenario_runs.h"
 #include "scenarios/src/model/json/overrides.h"
+#include "scenarios/src/run/live/live_result.h"
+#include "scenarios/src/run/scenario_runs.h"
 
 namespace holdfast::cli {
 
@@ -47,28 +47,28 @@ engine::Tally simulate(const Scenario& scenario, const RunOptions& options, engi
   const engine::Seeds seeds{options.seed, options.seeds.value_or(scenario.seeds)};
   Progress progress;
   engine::Tally tally =
-      engine::tally_seeds(scenario, seeds,
-                          runner_options(options.jobs.value_or(core_count()), share, progress,
-                                         scenario.name + ": ", seeds.count));
+      run::tally_seeds(scenario, seeds,
+                       runner_options(options.jobs.value_or(core_count()), share, progress,
+                                      scenario.name + ": ", seeds.count));
   show_status("");
   return tally;
 }
 
 report::ScenarioResult evaluate_tally(const Scenario& scenario, const RunOptions& options,
                                       const engine::Tally& tally) {
-  const analysis::RunPlan plan{
+  const run::RunPlan plan{
       .first_seed = options.seed,
       .seeds = options.seeds.value_or(scenario.seeds),
       .trace = options.trace,
       .always_test_fixes = options.explain,
       .rerun_command = [&](std::uint64_t seed) { return reproduce_simulated(scenario, seed); }};
-  return analysis::simulated_result(scenario, plan, tally, interrupted);
+  return run::simulated_result(scenario, plan, tally, interrupted);
 }
 
 report::ScenarioResult run_live(const Scenario& scenario, const RunOptions& options,
                                 history::History* last) {
   // With --world both, --seeds and the negative controls belong to the simulated runs.
-  const analysis::RunPlan plan{
+  const run::RunPlan plan{
       .first_seed = options.seed,
       .seeds = options.sim ? 1 : options.seeds.value_or(1),
       .trace = options.trace,
@@ -78,7 +78,7 @@ report::ScenarioResult run_live(const Scenario& scenario, const RunOptions& opti
       .scale = options.scale.value_or(scenario.live_scale.value_or(1.0)),
       .redis = options.redis,
       .redis_server = options.redis_server};
-  return analysis::live_result(scenario, plan, servers, interrupted, last);
+  return run::live_result(scenario, plan, servers, interrupted, last);
 }
 
 }  // namespace holdfast::cli

@@ -42,8 +42,7 @@ void reject_orphan_beside(const std::string& path) {
 
 }  // namespace
 
-std::optional<suite::Baseline> read_baseline(const search::Subject& subject,
-                                             bool will_be_replaced) {
+std::optional<suite::Baseline> read_baseline(const plan::Subject& subject, bool will_be_replaced) {
   const std::string path = suite::baseline_path(subject);
   if (std::error_code missing; !exists(fs::symlink_status(path, missing))) {
     if (!will_be_replaced && !subject.scenario.application) reject_orphan_beside(path);
@@ -65,7 +64,7 @@ std::optional<suite::Baseline> read_baseline(const search::Subject& subject,
   throw Exit{kBadInput};
 }
 
-std::optional<std::string> update_baseline(const search::Subject& subject,
+std::optional<std::string> update_baseline(const plan::Subject& subject,
                                            const suite::Exploration& done) {
   if (subject.scenario.application) return std::nullopt;
   const std::string path = suite::baseline_path(subject);
@@ -84,7 +83,7 @@ std::optional<std::string> update_baseline(const search::Subject& subject,
   return problem;
 }
 
-void name_evidence(const std::string& out, const search::Subject& subject, suite::Table& table) {
+void name_evidence(const std::string& out, const plan::Subject& subject, suite::Table& table) {
   const model::DriverSpec* const driver = subject.scenario.lock.driver();
   const bool runs_own_code = driver != nullptr && !driver->folder.empty();
 
@@ -104,7 +103,7 @@ void name_evidence(const std::string& out, const search::Subject& subject, suite
       one.run.reproduce =
           fmt::format("{} run {}{}{} {}", program_name, path_word(one.file),
                       runs_own_code ? " --allow-exec" : "",
-                      seed == search::kTrialSeed ? "" : fmt::format(" --seed {} --seeds 1", seed),
+                      seed == plan::kTrialSeed ? "" : fmt::format(" --seed {} --seeds 1", seed),
                       one.run.is_trace ? "--trace" : "--explain");
     }
   }

@@ -21,8 +21,8 @@
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/json/overrides.h"
-#include "scenarios/src/search/application_trials.h"
-#include "scenarios/src/search/first_calls.h"
+#include "scenarios/src/plan/application_trials.h"
+#include "scenarios/src/plan/first_calls.h"
 #include "scenarios/src/search/saved_findings.h"
 #include "scenarios/src/suite/make_table.h"
 #include "scenarios/src/suite/render/summary.h"
@@ -94,10 +94,10 @@ std::string progress_text(std::uint64_t runs, std::uint64_t planned, double seco
 
 // Returns a line for each entry of "accept" that is too narrow, or no longer needed. Only a search
 // with all faults can show the latter.
-std::string unused_accepts(const search::Subject& subject, const search::FaultFilter& filter,
+std::string unused_accepts(const plan::Subject& subject, const plan::FaultFilter& filter,
                            const suite::Exploration& done) {
   const bool has_all_faults = !done.result.is_replay && filter.kinds.empty() &&
-                              filter.max_faults == search::FaultFilter().max_faults;
+                              filter.max_faults == plan::FaultFilter().max_faults;
   std::string text;
   for (const model::Accepted& entry : subject.scenario.accepted) {
     const auto is_covered = [&](const auto& example) {
@@ -135,7 +135,7 @@ std::optional<std::string> write_pages(const TestOptions& options,
 class LockTest {
  public:
   // Reads the saved findings and the baseline. Throws Exit if they are damaged.
-  LockTest(const TestOptions& options, const search::Subject& subject, Progress& status)
+  LockTest(const TestOptions& options, const plan::Subject& subject, Progress& status)
       : options_(options),
         subject_(subject),
         status_(status),
@@ -183,7 +183,7 @@ class LockTest {
                             .file = subject_.scenario.file,
                             .output_name = subject_.output_name,
                             .lacks_watchdog = lock.driver() != nullptr && !lock.options.watchdog,
-                            .unchecked = list_unchecked(subject_),
+                            .unchecked = search::list_unchecked(subject_),
                             .updates_baseline = options_.updates_baseline,
                             .has_requirement = suite::states_requirement(subject_.scenario),
                             .is_in_ci = is_in_ci() && !options_.rows};
@@ -410,7 +410,7 @@ class LockTest {
   }
 
   const TestOptions& options_;
-  const search::Subject& subject_;
+  const plan::Subject& subject_;
   Progress& status_;
   search::SavedFindings saved_;
   std::optional<suite::Baseline> baseline_;
@@ -435,18 +435,18 @@ std::string environment_text(const model::Scenario& scenario) {
 }
 
 // Says what the search will do, and warns about settings that are wrong or make it slow.
-void print_search_plan(const TestOptions& options, const search::Subject& subject) {
+void print_search_plan(const TestOptions& options, const plan::Subject& subject) {
   if (&subject != &options.subjects.front()) print("\n");
   print_escaped_line(
       fmt::format("Testing {}{}{}", subject.scenario.file,
                   subject.workload && !subject.scenario.application ? " with its own clients" : "",
                   environment_text(subject.scenario)));
   if (subject.scenario.lock.driver() != nullptr) {
-    for (const std::string& sentence : search::find_contradictions(subject.scenario)) {
+    for (const std::string& sentence : plan::find_contradictions(subject.scenario)) {
       print_escaped_line(sentence);
     }
   }
-  if (search::omits_weaknesses(subject, options.search.filter) && options.finding.empty()) {
+  if (plan::omits_weaknesses(subject, options.search.filter) && options.finding.empty()) {
     print(
         "Searching for bugs. --strict adds the pauses and outages that can only show a "
         "weakness.\n");
@@ -526,7 +526,7 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
   Progress status;
   std::vector<LockTest> tests;
   std::vector<model::Scenario> inputs;
-  for (const search::Subject& subject : options.subjects) {
+  for (const plan::Subject& subject : options.subjects) {
     tests.emplace_back(options, subject, status);
     inputs.push_back(subject.scenario);
   }

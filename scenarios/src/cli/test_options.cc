@@ -21,8 +21,8 @@
 #include "scenarios/src/model/json/overrides.h"
 #include "scenarios/src/model/read/read.h"
 #include "scenarios/src/model/text/nearest_name.h"
-#include "scenarios/src/search/first_calls.h"
-#include "scenarios/src/search/plan.h"
+#include "scenarios/src/plan/first_calls.h"
+#include "scenarios/src/plan/plan.h"
 #include "scenarios/src/suite/requirements.h"
 #include "scenarios/src/util/stop.h"
 
@@ -138,12 +138,12 @@ auto parse_within_budget(const std::string& text, const std::string& file,
   const auto is_late = [&, start = std::chrono::steady_clock::now()] {
     return options.time && std::chrono::steady_clock::now() - start >= *options.time;
   };
-  std::variant<search::Subject, std::vector<model::ParseError>> result;
+  std::variant<plan::Subject, std::vector<model::ParseError>> result;
   const auto parse = [&] {
-    result = search::parse_subject(text, file, set);
-    const auto* const subject = std::get_if<search::Subject>(&result);
+    result = plan::parse_subject(text, file, set);
+    const auto* const subject = std::get_if<plan::Subject>(&result);
     if (subject != nullptr && subject->scenario.lock.driver() != nullptr) {
-      search::require_working_calls(subject->scenario);
+      plan::require_working_calls(subject->scenario);
     }
   };
   if (util::run_unless(is_late, parse)) return result;
@@ -181,8 +181,7 @@ void read_subjects(const ParsedArguments& parsed, TestOptions& options) {
       failed = print_all(*errors);
       continue;
     }
-    const auto& subject =
-        options.subjects.emplace_back(std::get<search::Subject>(std::move(result)));
+    const auto& subject = options.subjects.emplace_back(std::get<plan::Subject>(std::move(result)));
     print_all(subject.scenario.warnings);
     failed |= print_all(suite::check_survives(subject));
     if (!files.insert(model::path_in_checkout(file)).second) {
@@ -194,7 +193,7 @@ void read_subjects(const ParsedArguments& parsed, TestOptions& options) {
   make_names_unique(options.subjects);
 
   // Find a missing driver before the first search, not after it.
-  for (const search::Subject& subject : options.subjects) {
+  for (const plan::Subject& subject : options.subjects) {
     external::check_drivers(subject.scenario);
   }
 }
@@ -205,15 +204,15 @@ void read_fault_filter(const std::string& list, TestOptions& options) {
   const bool has_random_runs = options.search.has_random_runs;
   std::set<std::string_view> planned;
   for (std::size_t i = 0; !has_random_runs && i < options.subjects.size(); ++i) {
-    for (const search::PlannedTrial& one : plan_trials(options.subjects[i], {})) {
+    for (const plan::PlannedTrial& one : plan_trials(options.subjects[i], {})) {
       for (const model::FaultSpec& fault : one.trial.faults) planned.insert(kind_of(fault).name());
     }
   }
 
   std::vector<std::string> usable;
   for (const model::FaultKind& kind : model::fault_kinds()) {
-    const search::FaultFilter filter{.kinds = {std::string(kind.name())}};
-    const auto applies = [&](const search::Subject& subject) {
+    const plan::FaultFilter filter{.kinds = {std::string(kind.name())}};
+    const auto applies = [&](const plan::Subject& subject) {
       return has_random_runs ? has_random_faults(subject, filter) : planned.contains(kind.name());
     };
     if (std::ranges::any_of(options.subjects, applies)) usable.emplace_back(kind.name());
@@ -238,7 +237,7 @@ std::set<suite::Row> read_rows(const po::variables_map& values, const TestOption
   }
 
   const auto& names = values["row"].as<Arguments>();
-  for (const search::Subject& subject : options.subjects) {
+  for (const plan::Subject& subject : options.subjects) {
     const std::string& file = subject.scenario.file;
     if (subject.scenario.application) {
       bad_input(file + ": an application has no table; remove --row");
@@ -290,7 +289,7 @@ TestOptions parse_test_options(const Arguments& arguments, Sharding& sharding) {
   read_search_options(values, sharding.is_sharded(), options);
   options.search.filter.only_for_bugs = !options.strict && !values.contains("faults");
   read_subjects(parsed, options);
-  const auto has_table = [](const search::Subject& one) { return !one.scenario.application; };
+  const auto has_table = [](const plan::Subject& one) { return !one.scenario.application; };
   if (options.updates_baseline && std::ranges::none_of(options.subjects, has_table)) {
     bad_input("an application has no table that a baseline could record; remove --update");
   }

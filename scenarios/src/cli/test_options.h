@@ -13,7 +13,7 @@
 namespace holdfast::cli {
 
 struct TestOptions {
-  std::vector<search::Subject> subjects;
+  std::vector<plan::Subject> subjects;
   std::string finding;  // If set, only this saved finding of the one subject is replayed.
   // If set, only these rows of the table are measured, or all if it is empty. There is no search.
   std::optional<std::set<suite::Row>> rows;

@@ -18,7 +18,7 @@ bool has_any_bug(const model::Scenario& scenario, std::uint64_t seed) {
 
 }  // namespace
 
-std::vector<Unchecked> list_unchecked(const Subject& subject) {
+std::vector<Unchecked> list_unchecked(const plan::Subject& subject) {
   const model::LockSpec& lock = subject.scenario.lock;
   if (lock.driver() == nullptr) return {};
   const external::Description& driver = external::describe(subject.scenario, *lock.driver());

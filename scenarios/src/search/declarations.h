@@ -14,7 +14,7 @@ struct Unchecked {
   std::string advice;  // How to switch the check on.
 };
 
-std::vector<Unchecked> list_unchecked(const Subject& subject);
+std::vector<Unchecked> list_unchecked(const plan::Subject& subject);
 
 // Replays the scenario `found` as if the lock file declared that the process owns the lock, or that
 // the key is left to expire. If the bug then disappears, returns advice to add that declaration.

@@ -41,7 +41,7 @@ bool has_same_harm(const check::Finding& one, const check::Finding& other) {
 }
 
 // Returns true if `worse` is probably only another symptom of the bug of `better`.
-bool supersedes(const Subject& subject, const SearchResult& result, const Example& better,
+bool supersedes(const plan::Subject& subject, const SearchResult& result, const Example& better,
                 const Example& worse) {
   const check::Finding &known = better.finding, &repeated = worse.finding;
   if (!known.is_bug() || repeated.is_limit()) return false;
@@ -74,7 +74,7 @@ bool supersedes(const Subject& subject, const SearchResult& result, const Exampl
 
 }  // namespace
 
-bool is_symptom(const Subject& subject, const SearchResult& result, const Example& example) {
+bool is_symptom(const plan::Subject& subject, const SearchResult& result, const Example& example) {
   return std::ranges::any_of(result.examples, [&](const auto& other) {
     // An application's race has no name if its run did not show the pattern that another has shown.
     const check::Finding &race = example.finding, &named = other.second.finding;
@@ -84,7 +84,7 @@ bool is_symptom(const Subject& subject, const SearchResult& result, const Exampl
   });
 }
 
-std::vector<ExplainedExample> merge_duplicates(const Subject& subject,
+std::vector<ExplainedExample> merge_duplicates(const plan::Subject& subject,
                                                std::vector<ExplainedExample> findings) {
   // Shrinking can change an example's key. Of equal keys, keep the most severe and the smallest.
   std::ranges::sort(findings, {}, [&](const Example& example) {

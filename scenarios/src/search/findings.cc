@@ -13,13 +13,13 @@
 #include "reports/render/outcome.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
-#include "scenarios/src/analysis/fixes.h"
-#include "scenarios/src/analysis/labels.h"
-#include "scenarios/src/analysis/recorded_runs.h"
-#include "scenarios/src/analysis/source_location.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/files/checkout.h"
 #include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/replay/fixes.h"
+#include "scenarios/src/replay/labels.h"
+#include "scenarios/src/replay/recorded_runs.h"
+#include "scenarios/src/replay/source_location.h"
 #include "scenarios/src/search/declarations.h"
 #include "scenarios/src/search/duplicates.h"
 #include "scenarios/src/util/stop.h"
@@ -32,7 +32,7 @@ using model::Scenario;
 
 // Searches for the same violation under a fix that prevented one run, and updates `fix` with the
 // result. The search uses the finding's kinds of faults, and partitions.
-void search_again(const Subject& fixed, const Scenario& found, const check::Finding& finding,
+void search_again(const plan::Subject& fixed, const Scenario& found, const check::Finding& finding,
                   const SearchOptions& options, report::TestedFix& fix) {
   SearchOptions again{.check = finding.check, .seed = options.seed, .runs = options.runs};
   for (const auto& fault : found.faults) again.filter.kinds.emplace(kind_of(fault).name());
@@ -60,9 +60,9 @@ void search_again(const Subject& fixed, const Scenario& found, const check::Find
 
 // Searches briefly for bugs that the fix introduces, and notes the first in `fix`. A bug counts as
 // introduced if a search four times as long does not find it without the fix.
-void search_for_side_effects(const Subject& subject, const Subject& fixed,
+void search_for_side_effects(const plan::Subject& subject, const plan::Subject& fixed,
                              const SearchOptions& options, report::TestedFix& fix) {
-  const auto bugs_of = [&](const Subject& lock, std::uint64_t runs) {
+  const auto bugs_of = [&](const plan::Subject& lock, std::uint64_t runs) {
     std::set<std::string> bugs;
     SearchOptions brief{.filter = options.filter, .seed = options.seed, .runs = runs};
     brief.should_stop = options.should_stop;
@@ -84,22 +84,22 @@ void search_for_side_effects(const Subject& subject, const Subject& fixed,
 }
 
 // Tests each fix on the finding itself, and then tries to defeat those that prevent it.
-void add_tested_fixes(const Subject& subject, const Scenario& found, const SearchOptions& options,
-                      ExplainedExample& example) {
+void add_tested_fixes(const plan::Subject& subject, const Scenario& found,
+                      const SearchOptions& options, ExplainedExample& example) {
   example.fixes =
-      analysis::test_fixes(found, example.seed, example.finding.check, options.should_stop);
+      replay::test_fixes(found, example.seed, example.finding.check, options.should_stop);
 
-  for (analysis::Fix& fix : analysis::applicable_fixes(subject.scenario)) {
+  for (replay::Fix& fix : replay::applicable_fixes(subject.scenario)) {
     const auto tested = std::ranges::find(example.fixes, fix.name, &report::TestedFix::name);
     if (tested == example.fixes.end() || tested->outcome != report::FixOutcome::prevents) continue;
 
     // The searches below overwrite `detail`, so save any warning in it.
     const std::string warning = tested->violates_another ? "; " + tested->detail : "";
-    const Subject fixed{.scenario = std::move(fix.scenario),
-                        .workload = subject.workload,
-                        .has_fixed_key = subject.has_fixed_key,
-                        .wait_per_call = subject.wait_per_call,
-                        .aborts_on_loss = subject.aborts_on_loss};
+    const plan::Subject fixed{.scenario = std::move(fix.scenario),
+                              .workload = subject.workload,
+                              .has_fixed_key = subject.has_fixed_key,
+                              .wait_per_call = subject.wait_per_call,
+                              .aborts_on_loss = subject.aborts_on_loss};
     search_again(fixed, found, example.finding, options, *tested);
     tested->detail += warning;
     if (tested->outcome == report::FixOutcome::prevents && !tested->violates_another) {
@@ -110,13 +110,13 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
 
 // Returns true if fixes should be tested for the finding. With a driver, the replays take seconds,
 // which only a bug is worth.
-bool deserves_replays(const Subject& subject, const ExplainedExample& example) {
+bool deserves_replays(const plan::Subject& subject, const ExplainedExample& example) {
   return example.finding.is_bug() || !uses_drivers(subject.scenario);
 }
 
 // Returns how many runs may be spent on shrinking an example. There is no limit unless the lock
 // uses a driver.
-std::uint64_t shrinking_runs(const Subject& subject, const SearchResult& result,
+std::uint64_t shrinking_runs(const plan::Subject& subject, const SearchResult& result,
                              const Example& example) {
   const check::Finding& finding = example.finding;
   // kFewRuns is enough to try removing the faults, the epilogue and each client. kManyRuns is also
@@ -152,10 +152,10 @@ bool if_time_remains(const std::function<void()>& work) {
 }
 
 // Records and explains the run of a shrunk finding.
-void explain_finding(const Subject& subject, ExplainedExample& example) {
+void explain_finding(const plan::Subject& subject, ExplainedExample& example) {
   const auto found = subject.parse(example.trial);
   HOLDFAST_CHECK(found.has_value());
-  example.run = analysis::record_violation(*found, example.seed, "");
+  example.run = replay::record_violation(*found, example.seed, "");
   const auto& findings = example.run.check_result[example.finding.check].findings;
   if (std::ranges::count(findings, example.finding.events, &check::Finding::events) == 0) {
     throw NotReproducible();
@@ -171,13 +171,13 @@ void explain_finding(const Subject& subject, ExplainedExample& example) {
   }
   example.harm = report::what_happened(caused, found->lock.permits > 1);
 
-  analysis::explain_violation(example.finding, example.run);
+  replay::explain_violation(example.finding, example.run);
   example.is_explained = true;
-  analysis::locate_source(*found, example.run);
+  replay::locate_source(*found, example.run);
   if (example.finding.is_bug()) example.if_intended = fitting_shape(*found, example);
 }
 
-void shrink_and_explain(const Subject& subject, const SearchResult& result,
+void shrink_and_explain(const plan::Subject& subject, const SearchResult& result,
                         const SearchOptions& options, ExplainedExample& example) {
   const SearchOptions shrinking = reporting(options, "shrinking " + example.finding.slug());
   example.complete = false;
@@ -191,7 +191,7 @@ void shrink_and_explain(const Subject& subject, const SearchResult& result,
 }
 
 // Returns the "finding" object of a saved scenario: the lock file, its overrides and the cause.
-Json source_of(const Subject& subject, const std::string& cause) {
+Json source_of(const plan::Subject& subject, const std::string& cause) {
   Json keys = {{"file", report::valid_utf8(model::path_in_checkout(subject.scenario.file))}};
   for (const auto& [pointer, json] : subject.scenario.overrides) {
     keys["set"][pointer] =
@@ -215,7 +215,7 @@ std::string without_folders(std::string text) {
 }
 
 // Adds the text of a finding's file and, if `tests_fixes`, its tested fixes.
-void complete_finding(const Subject& subject, const SearchOptions& options, bool tests_fixes,
+void complete_finding(const plan::Subject& subject, const SearchOptions& options, bool tests_fixes,
                       ExplainedExample& example) {
   const auto found = subject.parse(example.trial);
   HOLDFAST_CHECK(found.has_value());
@@ -235,7 +235,7 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   if (tests_fixes && example.is_explained && deserves_replays(subject, example) &&
       !options.should_stop()) {
     if_time_remains([&] { add_tested_fixes(subject, *found, options, example); });
-    analysis::advise(*found, example.fixes, example.run);
+    replay::advise(*found, example.fixes, example.run);
   }
   if (tests_fixes && options.should_stop()) example.complete = false;
 
@@ -259,7 +259,8 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
 
 }  // namespace
 
-std::vector<ExplainedExample> make_findings(const Subject& subject, const SearchResult& result,
+std::vector<ExplainedExample> make_findings(const plan::Subject& subject,
+                                            const SearchResult& result,
                                             const SearchOptions& options, Depth depth,
                                             AnalysedExamples* earlier) {
   std::vector<ExplainedExample> findings;

@@ -28,7 +28,8 @@ using AnalysedExamples = std::map<std::pair<std::string, std::string>, Explained
 // Once runs are abandoned (see util::Stopped), they are also kept without an explanation.
 // Throws NotReproducible if an example is invalid, as may happen with a forged shard file.
 // Calls for the same search can share `earlier`, so that no example is analysed twice.
-std::vector<ExplainedExample> make_findings(const Subject& subject, const SearchResult& result,
+std::vector<ExplainedExample> make_findings(const plan::Subject& subject,
+                                            const SearchResult& result,
                                             const SearchOptions& options,
                                             Depth depth = Depth::design_limits,
                                             AnalysedExamples* earlier = nullptr);

@@ -2,15 +2,16 @@
 
 #include "reports/check/diagnosis/record.h"
 #include "scenarios/src/model/read/parse.h"
-#include "scenarios/src/search/trial_parts.h"
+#include "scenarios/src/plan/trial_parts.h"
 
 namespace holdfast::search {
 namespace {
 
 // Like with_workload(), but drops the faults at or after `end`, which would be invalid in the
 // scenario file of a saved finding.
-std::optional<model::Scenario> ending_at(const model::Scenario& scenario, const Clients& clients,
-                                         Faults faults, Duration end) {
+std::optional<model::Scenario> ending_at(const model::Scenario& scenario,
+                                         const plan::Clients& clients, plan::Faults faults,
+                                         Duration end) {
   std::erase_if(faults, [end](const model::FaultSpec& fault) { return fault.when.at >= end; });
   return with_workload(scenario, clients, std::move(faults), end);
 }
@@ -30,22 +31,23 @@ void lengthen_waits(std::vector<model::Step>& steps, Duration least, Duration mo
 
 std::optional<model::Scenario> with_patient_waiter(const model::Scenario& scenario,
                                                    const check::Finding& stall,
-                                                   const FaultFilter& filter) {
+                                                   const plan::FaultFilter& filter) {
   const Duration more(check::kLongestRecovery);
-  Clients clients = scenario.clients;
+  plan::Clients clients = scenario.clients;
   model::ClientSpec& waiter = clients[stall.first_actor - 1U];
   lengthen_waits(waiter.steps, Duration(stall.overlap.end - stall.overlap.begin), more,
-                 is_election(scenario));
+                 plan::is_election(scenario));
 
-  Faults faults = scenario.faults;
+  plan::Faults faults = scenario.faults;
   for (const model::ClientSpec& other : clients) {
     if (!other.process.empty() || other.name == process_of(scenario, waiter.name)) continue;
-    const model::FaultSpec crash = on_process(
-        model::Crash{}, other.name, {.at = std::chrono::floor<Ms>(Duration(stall.overlap.end))});
+    const model::FaultSpec crash =
+        plan::on_process(model::Crash{}, other.name,
+                         {.at = std::chrono::floor<plan::Ms>(Duration(stall.overlap.end))});
     if (filter.allows(crash)) faults.push_back(crash);
   }
   const Duration end = Duration(stall.overlap.end) + more;
-  return ending_at(scenario, clients, faults, std::chrono::ceil<Ms>(end));
+  return ending_at(scenario, clients, faults, std::chrono::ceil<plan::Ms>(end));
 }
 
 void lengthen_work(std::vector<model::Step>& steps, Duration more) {
@@ -59,34 +61,34 @@ void lengthen_work(std::vector<model::Step>& steps, Duration more) {
 std::optional<model::Scenario> with_longer_hold(const model::Scenario& scenario,
                                                 const check::Finding& loss) {
   const Duration more = 2 * scenario.lock.options.ttl + Duration(check::kLongestRecovery);
-  Clients clients = scenario.clients;
+  plan::Clients clients = scenario.clients;
   lengthen_work(clients[loss.first_actor - 1U].steps, more);
   return ending_at(scenario, clients, scenario.faults,
-                   std::chrono::ceil<Ms>(Duration(loss.overlap.end) + 2 * more));
+                   std::chrono::ceil<plan::Ms>(Duration(loss.overlap.end) + 2 * more));
 }
 
 // Adds rivals for all permits of the owner's lock. They wait for longer than any stall may last.
 std::optional<model::Scenario> with_rivals(const model::Scenario& scenario,
                                            const report::Record& record, const report::Grant& owner,
-                                           Duration from, Faults faults) {
+                                           Duration from, plan::Faults faults) {
   using enum model::Step::Kind;
   const Duration stall(check::longest_stall(owner.lease, owner.setup->poll) +
                        record.contract_input.reconnect);
-  const Ms wait = std::chrono::ceil<Ms>(2 * stall);
+  const plan::Ms wait = std::chrono::ceil<plan::Ms>(2 * stall);
   const std::string key = record.resource(owner.resource);
 
-  Clients clients = scenario.clients;
+  plan::Clients clients = scenario.clients;
   for (int permit = 1; permit <= scenario.lock.permits; ++permit) {
     const std::string name =
-        unused_name(scenario, clients, permit == 1 ? "R" : "R" + std::to_string(permit));
+        plan::unused_name(scenario, clients, permit == 1 ? "R" : "R" + std::to_string(permit));
     clients.push_back(
         {.name = name,
-         .steps = {{.kind = sleep, .duration = std::chrono::ceil<Ms>(from)},
-                   acquire_step(scenario, key, wait),
+         .steps = {{.kind = sleep, .duration = std::chrono::ceil<plan::Ms>(from)},
+                   plan::acquire_step(scenario, key, wait),
                    {.kind = work, .duration = Duration(check::lease_margin(owner.lease))},
                    {release, key}}});
   }
-  return ending_at(scenario, clients, std::move(faults), std::chrono::ceil<Ms>(from + wait));
+  return ending_at(scenario, clients, std::move(faults), std::chrono::ceil<plan::Ms>(from + wait));
 }
 
 // Pauses the owner for the interval `promised`: from when it learns its lease's deadline until that
@@ -99,9 +101,10 @@ std::optional<model::Scenario> with_idle_owner(const model::Scenario& scenario,
   while (key->previous != 0 && key->from > promised.begin) key = &record.key_spans[key->previous];
   if (promised.empty() || key->deadline < 0) return std::nullopt;
 
-  Faults faults = scenario.faults;
-  faults.push_back(on_process(model::Pause{}, process_of(scenario, record.actor(owner.actor)),
-                              {.at = Duration(promised.begin + 1)}, Duration(promised.length())));
+  plan::Faults faults = scenario.faults;
+  faults.push_back(plan::on_process(model::Pause{}, process_of(scenario, record.actor(owner.actor)),
+                                    {.at = Duration(promised.begin + 1)},
+                                    Duration(promised.length())));
   return with_rivals(scenario, record, owner, Duration(key->deadline), std::move(faults));
 }
 
@@ -109,7 +112,8 @@ std::optional<model::Scenario> with_idle_owner(const model::Scenario& scenario,
 
 std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
                                            const history::History& history,
-                                           const check::Finding& lead, const FaultFilter& filter) {
+                                           const check::Finding& lead,
+                                           const plan::FaultFilter& filter) {
   using enum report::Cause;
   if (lead.is(report::Excuse::slow_recovery)) return with_patient_waiter(scenario, lead, filter);
   if (lead.is(report::Excuse::watchdog_gives_up) && lead.first_actor != 0) {
@@ -133,10 +137,10 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
     }
   }
 
-  Faults faults = scenario.faults;
+  plan::Faults faults = scenario.faults;
   if (lead.is(key_without_ttl, long_ttl, extended_by_non_owner)) {
     const std::string process = process_of(scenario, record.actor(owner.actor));
-    faults.push_back(on_process(model::Crash{}, process, {.at = Duration(at + 1)}));
+    faults.push_back(plan::on_process(model::Crash{}, process, {.at = Duration(at + 1)}));
   }
   auto next = with_rivals(scenario, record, owner, Duration(at), std::move(faults));
 
@@ -147,7 +151,8 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
     for (std::size_t i = 0; i < scenario.clients.size(); ++i) {
       if (next->clients[i].name != record.actor(owner.actor)) next->clients[i].steps.clear();
     }
-    next->clients.back().steps.at(1) = acquire_step(scenario, record.resource(owner.resource), {});
+    next->clients.back().steps.at(1) =
+        plan::acquire_step(scenario, record.resource(owner.resource), {});
     return with_workload(scenario, next->clients, next->faults, next->until);
   }
   return next;

@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "scenarios/src/engine/classify.h"
-#include "scenarios/src/search/fault_filter.h"
+#include "scenarios/src/plan/fault_filter.h"
 
 namespace holdfast::search {
 
@@ -17,6 +17,7 @@ namespace holdfast::search {
 // Returns nullopt if no addition applies.
 std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
                                            const history::History& history,
-                                           const check::Finding& lead, const FaultFilter& filter);
+                                           const check::Finding& lead,
+                                           const plan::FaultFilter& filter);
 
 }  // namespace holdfast::search

@@ -20,7 +20,7 @@ namespace holdfast::search {
 namespace {
 
 // Returns the scenario of the finding's clients and faults, if the subject's lock supports them.
-std::optional<model::Scenario> with_current_lock(const Subject& subject, model::Value saved) {
+std::optional<model::Scenario> with_current_lock(const plan::Subject& subject, model::Value saved) {
   constexpr std::array kTrialKeys{"clients", "faults", "until", "abort_on_loss", "load"};
   std::erase_if(saved.members, [&](const model::Member& member) {
     return std::ranges::count(kTrialKeys, member.key) == 0 ||
@@ -31,7 +31,8 @@ std::optional<model::Scenario> with_current_lock(const Subject& subject, model::
 }
 
 // Returns true if the finding in `file` names a lock file that exists, and is not the subject's.
-bool is_of_other_lock(const Subject& subject, const model::Value& saved, const std::string& file) {
+bool is_of_other_lock(const plan::Subject& subject, const model::Value& saved,
+                      const std::string& file) {
   const model::Value* const source = saved.find("finding")->find("file");
   if (source == nullptr) return false;
   const std::string lock_file = model::find_in_checkout(source->text, file);
@@ -50,7 +51,7 @@ bool may_move(const model::FaultSpec& fault) {
 // have hit a different command than when the finding was saved.
 bool still_fits(const model::Scenario& scenario) {
   simulated::SimRun run(scenario);
-  const check::CheckResult& result = run.run(kTrialSeed);
+  const check::CheckResult& result = run.run(plan::kTrialSeed);
   const auto found = engine::classify(scenario, run.history(), result);
   if (std::ranges::any_of(found, &check::Finding::is_bug)) return true;
 
@@ -61,7 +62,7 @@ bool still_fits(const model::Scenario& scenario) {
 
 }  // namespace
 
-SavedFindings::SavedFindings(const Subject& subject, const std::string& parent,
+SavedFindings::SavedFindings(const plan::Subject& subject, const std::string& parent,
                              const std::string& only)
     : folder(parent.empty()
                  ? std::filesystem::path(
@@ -91,9 +92,11 @@ SavedFindings::SavedFindings(const Subject& subject, const std::string& parent,
       scenario->finding = {.file = file};
       // Without a driver, runs are cheap enough to try every seed that a finding can have.
       const model::Value* const seeds = document->find("seeds");
-      const auto own = seeds == nullptr ? kTrialSeed : static_cast<std::uint64_t>(seeds->integer);
-      scenario->seeds = uses_drivers(*scenario) ? std::clamp(own, kTrialSeed, kSeedsPerFinding)
-                                                : kSeedsPerFinding;
+      const auto own =
+          seeds == nullptr ? plan::kTrialSeed : static_cast<std::uint64_t>(seeds->integer);
+      scenario->seeds = uses_drivers(*scenario)
+                            ? std::clamp(own, plan::kTrialSeed, kSeedsPerFinding)
+                            : kSeedsPerFinding;
       scenarios.push_back(std::move(*scenario));
     } else if (const auto alone = model::parse_file(file);
                std::holds_alternative<model::Scenario>(alone)) {

@@ -16,7 +16,7 @@ class SavedFindings {
  public:
   // Reads the file `only` or, if that is empty, the whole folder, which need not exist. The folder
   // is in `parent` or, if that is empty, beside the lock file.
-  SavedFindings(const Subject& subject, const std::string& parent, const std::string& only);
+  SavedFindings(const plan::Subject& subject, const std::string& parent, const std::string& only);
 
   // Replays the scenarios. Of their violations, keeps those for which options.ends_search is true.
   SearchResult replay(const SearchOptions& options);

@@ -6,8 +6,8 @@
 #include <ranges>
 
 #include "scenarios/src/model/fault_kinds.h"
+#include "scenarios/src/plan/plan.h"
 #include "scenarios/src/search/leads.h"
-#include "scenarios/src/search/plan.h"
 #include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -71,7 +71,7 @@ struct TrialResult {
 // How to simulate a trial. PlannedTrial and Trial explain `has_sites` and `exact_timers_until`.
 struct TrialSettings {
   std::uint64_t index = 0;
-  std::uint64_t seed = kTrialSeed;
+  std::uint64_t seed = plan::kTrialSeed;
   bool has_sites = false;
   Duration exact_timers_until = Duration::max();
   bool follows_leads = true;
@@ -88,7 +88,7 @@ Example example_of(const check::Finding& finding, const model::Scenario& scenari
                    const simulated::SimRun& run, const TrialSettings& trial,
                    const SearchOptions& options) {
   const history::History& history = run.history();
-  Example example{.trial = trial_text(scenario),
+  Example example{.trial = plan::trial_text(scenario),
                   .finding = finding,
                   .first_run = trial.index + 1,
                   .seed = trial.seed};
@@ -151,8 +151,8 @@ TrialResult run_trial(const std::optional<model::Scenario>& scenario, const Sear
 }
 
 // Simulates a planned trial, and then its error path.
-TrialResult run_planned(const Subject& subject, const SearchOptions& options,
-                        const PlannedTrial& planned, std::uint64_t index) {
+TrialResult run_planned(const plan::Subject& subject, const SearchOptions& options,
+                        const plan::PlannedTrial& planned, std::uint64_t index) {
   const auto scenario = subject.scenario_of(planned.trial);
   TrialResult result = run_trial(scenario, options,
                                  {.index = index,
@@ -161,7 +161,7 @@ TrialResult run_planned(const Subject& subject, const SearchOptions& options,
                                   .exact_timers_until = planned.trial.exact_timers_until});
 
   if (!planned.error_path || result.ends(options)) return result;
-  for (const Trial& deeper : planned.error_path()) {
+  for (const plan::Trial& deeper : planned.error_path()) {
     if (!options.filter.allows_all(deeper.faults) || options.filter.max_faults < 2) continue;
     result.add_bugs_of(run_trial(subject.scenario_of(deeper), options, {index}));
   }
@@ -169,12 +169,12 @@ TrialResult run_planned(const Subject& subject, const SearchOptions& options,
 }
 
 // Simulates the trial with this number. Those that follow the plan come from `further`.
-TrialResult run_numbered(const Subject& subject, const SearchOptions& options,
-                         const std::vector<PlannedTrial>& plan, const FurtherTrials& further,
-                         std::uint64_t index) {
+TrialResult run_numbered(const plan::Subject& subject, const SearchOptions& options,
+                         const std::vector<plan::PlannedTrial>& plan,
+                         const plan::FurtherTrials& further, std::uint64_t index) {
   if (index < plan.size()) return run_planned(subject, options, plan[index].completed(), index);
 
-  const Trial trial = further(index - plan.size());
+  const plan::Trial trial = further(index - plan.size());
   return run_trial(
       subject.scenario_of(trial), options,
       {.index = index, .seed = trial.seed, .exact_timers_until = trial.exact_timers_until});
@@ -295,19 +295,19 @@ std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults) {
   return faults.empty() ? 0 : rank(*std::ranges::max_element(faults, {}, rank));
 }
 
-SearchResult search(const Subject& subject, const SearchOptions& options) {
-  std::vector<PlannedTrial> plan;
-  FurtherTrials further;
+SearchResult search(const plan::Subject& subject, const SearchOptions& options) {
+  std::vector<plan::PlannedTrial> plan;
+  plan::FurtherTrials further;
   const auto make_plan = [&] {
-    plan = plan_trials(subject, options.filter);
+    plan = plan::plan_trials(subject, options.filter);
     const bool goes_on = options.has_random_runs && options.runs > plan.size();
-    if (goes_on) further = further_trials(subject, options.filter, options.seed);
+    if (goes_on) further = plan::further_trials(subject, options.filter, options.seed);
   };
   if (!util::run_unless(options.should_stop, make_plan)) return {.was_planned = false};
   options.on_plan(plan.size());
 
   SearchResult result{.exercise = plan.empty() ? "" : plan.front().exercise};
-  for (const PlannedTrial& one : plan) {
+  for (const plan::PlannedTrial& one : plan) {
     result.planned.push_back({one.site, one.command, one.fault, one.is_large});
   }
   const auto run = [&](std::uint64_t index) {
@@ -322,14 +322,14 @@ SearchResult search(const Subject& subject, const SearchOptions& options) {
   engine::run_trials(count, {options.jobs, options.share, options.should_stop}, run, add);
 
   const bool is_filtered = options.filter.removes_planned_trials();
-  const auto shows_site = [&](const PlannedTrial& one) {
+  const auto shows_site = [&](const plan::PlannedTrial& one) {
     return subject.scenario.application ? one.has_sites : !one.site.empty();
   };
   result.lacks_sites = !is_filtered && !plan.empty() && std::ranges::none_of(plan, shows_site);
   return result;
 }
 
-void confirm_design_limits(const Subject& subject, const SearchOptions& options,
+void confirm_design_limits(const plan::Subject& subject, const SearchOptions& options,
                            SearchResult& result) {
   std::vector<Example> unconfirmed;
   std::erase_if(result.examples, [&](const auto& entry) {

@@ -22,7 +22,7 @@
 #include "scenarios/src/engine/classify.h"
 #include "scenarios/src/engine/gate.h"
 #include "scenarios/src/engine/runner.h"
-#include "scenarios/src/search/random_faults.h"
+#include "scenarios/src/plan/random_faults.h"
 
 namespace holdfast::search {
 
@@ -34,7 +34,7 @@ inline constexpr std::uint64_t kSeedsPerFinding = 10;
 struct SearchResult;
 
 struct SearchOptions {
-  FaultFilter filter = {};
+  plan::FaultFilter filter = {};
   // If set, other violations are ignored. The search that tests a fix uses this.
   std::optional<check::Check> check = {};
   std::uint64_t seed = 1;  // Selects the random trials.
@@ -81,7 +81,7 @@ struct Example {
   check::Finding finding = {};  // If read from a shard, has only its names and its label.
   Rank rank = {};
   std::uint64_t first_run = 0;  // The first trial that showed such a finding, counted from 1.
-  std::uint64_t seed = kTrialSeed;
+  std::uint64_t seed = plan::kTrialSeed;
   bool complete = true;  // False if shrinking or the test of fixes was cut short.
   // These two summarize all runs that had a finding with the same Finding::key().
   check::Check worst_harm = finding.check;
@@ -137,11 +137,11 @@ struct SearchResult {
 std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults);
 inline constexpr std::uint64_t kMostUnusual = 5;
 
-SearchResult search(const Subject& subject, const SearchOptions& options);
+SearchResult search(const plan::Subject& subject, const SearchOptions& options);
 
 // Reruns, with exact timers, each example that was found with late timers, and replaces it with the
 // findings of the rerun. Once options.should_stop() is true, only removes such examples.
-void confirm_design_limits(const Subject& subject, const SearchOptions& options,
+void confirm_design_limits(const plan::Subject& subject, const SearchOptions& options,
                            SearchResult& result);
 
 // Simulates a run that is no trial of the search, and adds its bugs to `result`. An example that

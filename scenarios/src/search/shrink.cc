@@ -19,7 +19,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 using Path = Json::json_pointer;
 
-constexpr Ms kSeveralRoundTrips(5);  // A simulated round trip takes about a millisecond.
+constexpr plan::Ms kSeveralRoundTrips(5);  // A simulated round trip takes about a millisecond.
 
 // Returns `value` rounded to fewer significant digits, coarsest first: 200, 100, 130, 120 for 123.
 std::vector<std::int64_t> roundings(std::int64_t value) {
@@ -102,7 +102,7 @@ void remove_from_splits(Json& faults, const std::string& host) {
 // Edits the JSON form of a trial, so that the parser rejects each edit that makes it invalid.
 class Shrinker {
  public:
-  Shrinker(const Subject& subject, const Example& example, const ShouldStop& should_stop,
+  Shrinker(const plan::Subject& subject, const Example& example, const ShouldStop& should_stop,
            std::uint64_t max_runs)
       : subject_(subject), should_stop_(should_stop), max_runs_(max_runs), seed_(example.seed) {
     finding_ = example.finding;
@@ -239,7 +239,7 @@ class Shrinker {
 
   // Returns the trial of a scenario that was made from the best one.
   Json json_of(const model::Scenario& changed) const {
-    Json trial = Json::parse(trial_text(changed));
+    Json trial = Json::parse(plan::trial_text(changed));
     if (!best_.contains("until")) trial.erase("until");
     return trial;
   }
@@ -508,7 +508,7 @@ class Shrinker {
     }
   }
 
-  const Subject& subject_;
+  const plan::Subject& subject_;
   const ShouldStop& should_stop_;
   std::uint64_t max_runs_, runs_ = 0;
   check::Finding finding_;
@@ -524,7 +524,7 @@ class Shrinker {
 
 }  // namespace
 
-Example shrink(const Subject& subject, const Example& example, const ShouldStop& should_stop,
+Example shrink(const plan::Subject& subject, const Example& example, const ShouldStop& should_stop,
                std::uint64_t max_runs) {
   return Shrinker(subject, example, should_stop, max_runs).run(example);
 }

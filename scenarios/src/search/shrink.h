@@ -19,7 +19,7 @@ struct NotReproducible : std::runtime_error {
 // Stops simplifying after `max_runs` simulations. Unless `max_runs` is 0, then ties the faults to
 // commands (see anchors.h), and widens the timing margins of a bug (see margins.h). Throws
 // NotReproducible if the example does not have its violation.
-Example shrink(const Subject& subject, const Example& example, const ShouldStop& should_stop,
+Example shrink(const plan::Subject& subject, const Example& example, const ShouldStop& should_stop,
                std::uint64_t max_runs = UINT64_MAX);
 
 }  // namespace holdfast::search

@@ -12,16 +12,16 @@
 
 #include "reports/check/thresholds.h"
 #include "reports/render/wrap.h"
-#include "scenarios/src/analysis/recorded_runs.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/files/catalogue_files.h"
 #include "scenarios/src/model/json/fields.h"
 #include "scenarios/src/model/text/duration.h"
+#include "scenarios/src/replay/recorded_runs.h"
 
 namespace holdfast::suite {
 namespace {
 
-using search::Subject;
+using plan::Subject;
 using Json = nlohmann::ordered_json;
 using TextByName = std::map<std::string, std::string>;
 
@@ -44,7 +44,7 @@ TextByName settings_of(const Subject& subject) {
   for (const char* key : {"holdfast", "name", "description"}) file.erase(key);
   file["abort_on_loss"] = subject.aborts_on_loss;
   if (subject.workload) {
-    file["clients"] = Json::parse(search::trial_text(subject.scenario))["clients"];
+    file["clients"] = Json::parse(plan::trial_text(subject.scenario))["clients"];
   }
 
   TextByName settings;
@@ -60,7 +60,7 @@ TextByName versions_of(const model::Scenario& scenario) {
     }
   }
   versions["Holdfast"] = Json(HOLDFAST_VERSION).dump();
-  versions["simulated servers"] = Json(analysis::simulated_versions(scenario)).dump();
+  versions["simulated servers"] = Json(replay::simulated_versions(scenario)).dump();
   return versions;
 }
 

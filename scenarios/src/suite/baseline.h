@@ -21,10 +21,10 @@ struct Baseline {
   std::map<Row, std::optional<Figures>> rows = {};  // A row that was not tested has no figures.
 };
 
-std::string baseline_path(const search::Subject& subject);
+std::string baseline_path(const plan::Subject& subject);
 
 // Returns the baseline that records `table`, which must not be filtered.
-Baseline make_baseline(const search::Subject& subject, const Table& table);
+Baseline make_baseline(const plan::Subject& subject, const Table& table);
 
 // Returns the text of a baseline's file, which has one line for each row and each setting.
 std::string baseline_text(const Baseline& baseline);
@@ -38,6 +38,6 @@ bool is_unused_longer(Duration now, Duration before, Duration retry);
 
 // Marks how each cell of the subject's table differs from the baseline. A cell or a row that is no
 // longer tested is worse. Adds the rows that the table has lost, unless it is filtered.
-void compare(const search::Subject& subject, const Baseline& baseline, Table& table);
+void compare(const plan::Subject& subject, const Baseline& baseline, Table& table);
 
 }  // namespace holdfast::suite

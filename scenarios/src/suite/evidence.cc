@@ -8,10 +8,10 @@
 #include "reports/explain/harm.h"
 #include "reports/render/escape.h"
 #include "reports/text/plain_text.h"
-#include "scenarios/src/analysis/fixes.h"
-#include "scenarios/src/analysis/labels.h"
-#include "scenarios/src/analysis/recorded_runs.h"
 #include "scenarios/src/model/files/checkout.h"
+#include "scenarios/src/replay/fixes.h"
+#include "scenarios/src/replay/labels.h"
+#include "scenarios/src/replay/recorded_runs.h"
 
 namespace holdfast::suite {
 namespace {
@@ -45,7 +45,7 @@ std::string unfinished_sentence(const Observation& seen) {
   return "A's job ended unfinished after " + report::span((hold.end - hold.begin).count());
 }
 
-std::string scenario_text(const search::Subject& subject, const model::Scenario& scenario,
+std::string scenario_text(const plan::Subject& subject, const model::Scenario& scenario,
                           const RowInfo& row, const CellEvidence& evidence) {
   const check::CheckResult& result = evidence.run.check_result;
   Json keys = {{"name", subject.output_name + "-" + evidence.name},
@@ -74,10 +74,10 @@ std::string scenario_text(const search::Subject& subject, const model::Scenario&
   const std::string comment =
       fmt::format("// From the row \"{}\" of a test.\n// Seed {} gave: {}.\n", row.name,
                   evidence.run.seed, harm_text(result.measured));
-  return comment + subject.file_text(search::trial_text(scenario), keys.dump());
+  return comment + subject.file_text(plan::trial_text(scenario), keys.dump());
 }
 
-CellEvidence evidence_of(const search::Subject& subject, const TableRow& row,
+CellEvidence evidence_of(const plan::Subject& subject, const TableRow& row,
                          const WitnessPtr& witness, const std::vector<Column>& columns) {
   const auto shows = [&](Column column) { return std::ranges::count(columns, column) > 0; };
   std::string name = row.name();
@@ -88,15 +88,15 @@ CellEvidence evidence_of(const search::Subject& subject, const TableRow& row,
   CellEvidence evidence{report::file_name(name),
                         columns,
                         {},
-                        analysis::record_run(scenario, witness->seed, measured.unused_from)};
+                        replay::record_run(scenario, witness->seed, measured.unused_from)};
 
   report::ViolationRun& run = evidence.run;
   std::string& headline = run.explanation.summary.headline;
   run.is_trace = !witness->seen.has_harm() || columns == std::vector{Column::unused};
   if (!run.is_trace) {
     run.explanation = report::explain(run.history, run.check_result, damage_in(run.check_result));
-    analysis::add_labels(scenario, run);
-    analysis::advise(scenario, {}, run);
+    replay::add_labels(scenario, run);
+    replay::advise(scenario, {}, run);
   } else if (witness == row.measured.unfinished_job) {
     headline = unfinished_sentence(witness->seen);
   } else {
@@ -109,7 +109,7 @@ CellEvidence evidence_of(const search::Subject& subject, const TableRow& row,
 
 }  // namespace
 
-std::vector<CellEvidence> evidence_for(const search::Subject& subject, const TableRow& row) {
+std::vector<CellEvidence> evidence_for(const plan::Subject& subject, const TableRow& row) {
   ByColumn<WitnessPtr> witnesses = row.measured.witnesses;
   if (row.measured.unfinished_job && row.measured.figures.value().has_one_holder) {
     witnesses[Column::holders] = row.measured.unfinished_job;

@@ -10,7 +10,7 @@ namespace holdfast::suite {
 
 // Returns one piece of evidence for each distinct run. The row must have figures. Throws like
 // SimRun::run().
-std::vector<CellEvidence> evidence_for(const search::Subject& subject, const TableRow& row);
+std::vector<CellEvidence> evidence_for(const plan::Subject& subject, const TableRow& row);
 
 // Describes one run: "two holders, data protected, lock unused for 216 ms".
 std::string harm_text(const check::Measurement& measured);

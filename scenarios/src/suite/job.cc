@@ -53,12 +53,12 @@ Duration longest_hold(const model::Scenario& scenario) {
     timer.follow(client.steps);
     longest = std::max(longest, timer.longest);
   }
-  return std::chrono::ceil<search::Ms>(longest);
+  return std::chrono::ceil<plan::Ms>(longest);
 }
 
 }  // namespace
 
-Job job_of(const search::Subject& subject, std::optional<Duration> recorded) {
+Job job_of(const plan::Subject& subject, std::optional<Duration> recorded) {
   const model::Scenario& scenario = subject.scenario;
   if (scenario.work) return {*scenario.work, Job::Source::work};
   const Duration own = subject.workload ? longest_hold(scenario) : Duration();
@@ -69,7 +69,7 @@ Job job_of(const search::Subject& subject, std::optional<Duration> recorded) {
   const LockOptions& lock = scenario.lock.options;
   Duration assumed = lock.watchdog ? 3 * lock.ttl : lock.ttl / 2;
   if (lock.max_hold) assumed = std::min(assumed, *lock.max_hold / 2);
-  return {std::chrono::ceil<search::Ms>(assumed), Job::Source::assumed};
+  return {std::chrono::ceil<plan::Ms>(assumed), Job::Source::assumed};
 }
 
 }  // namespace holdfast::suite

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "scenarios/src/search/subject.h"
+#include "scenarios/src/plan/subject.h"
 
 namespace holdfast::suite {
 
@@ -22,6 +22,6 @@ struct Job {
 };
 
 // `recorded` is the job of the subject's baseline, if it has one.
-Job job_of(const search::Subject& subject, std::optional<Duration> recorded);
+Job job_of(const plan::Subject& subject, std::optional<Duration> recorded);
 
 }  // namespace holdfast::suite

@@ -7,7 +7,7 @@
 
 namespace holdfast::suite {
 
-std::optional<Table> make_table(const search::Subject& subject, Job job, const std::set<Row>& only,
+std::optional<Table> make_table(const plan::Subject& subject, Job job, const std::set<Row>& only,
                                 const search::SearchOptions& options) {
   const model::Scenario& scenario = subject.scenario;
   Table table{.job = job,

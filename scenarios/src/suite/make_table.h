@@ -12,7 +12,7 @@ namespace holdfast::suite {
 // fixes for those that it misses. Uses the filter and the threads of `options`. Returns nullopt
 // once options.should_stop() is true. The subject must be no application. Throws like
 // SimRun::run().
-std::optional<Table> make_table(const search::Subject& subject, Job job, const std::set<Row>& only,
+std::optional<Table> make_table(const plan::Subject& subject, Job job, const std::set<Row>& only,
                                 const search::SearchOptions& options);
 
 }  // namespace holdfast::suite

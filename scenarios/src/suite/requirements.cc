@@ -31,7 +31,7 @@ Compliance compliance_of(bool is_met) { return is_met ? Compliance::met : Compli
 
 }  // namespace
 
-std::vector<Row> applicable_rows(const search::Subject& subject) {
+std::vector<Row> applicable_rows(const plan::Subject& subject) {
   const Stage stage(subject);
   std::vector<Row> rows;
   for (const RowInfo& row : kRows) {
@@ -40,7 +40,7 @@ std::vector<Row> applicable_rows(const search::Subject& subject) {
   return rows;
 }
 
-std::vector<model::ParseError> check_survives(const search::Subject& subject) {
+std::vector<model::ParseError> check_survives(const plan::Subject& subject) {
   if (subject.scenario.survives.empty()) return {};
   std::vector<std::string> names;
   for (const Row row : applicable_rows(subject)) {
@@ -64,7 +64,7 @@ std::vector<model::ParseError> check_survives(const search::Subject& subject) {
   return errors;
 }
 
-std::optional<TableRow> judged_row(const Meter& meter, Row id, const search::FaultFilter& filter) {
+std::optional<TableRow> judged_row(const Meter& meter, Row id, const plan::FaultFilter& filter) {
   const model::Scenario& file = meter.lock_file();
   TableRow row{id};
   const auto wanted = std::ranges::find(file.survives, info(id).name, &model::Requirement::row);

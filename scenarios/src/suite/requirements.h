@@ -17,14 +17,14 @@ inline bool states_requirement(const model::Scenario& lock_file) {
 }
 
 // Returns the rows that apply to the lock and its servers. Throws like SimRun::run().
-std::vector<Row> applicable_rows(const search::Subject& subject);
+std::vector<Row> applicable_rows(const plan::Subject& subject);
 
 // Returns an error for each entry of "survives" that the table cannot check. Throws like
 // SimRun::run().
-std::vector<model::ParseError> check_survives(const search::Subject& subject);
+std::vector<model::ParseError> check_survives(const plan::Subject& subject);
 
 // Measures a row, and compares it with the requirements. A row that could not be measured in full
 // misses them. Returns nullopt if Meter::measure() does.
-std::optional<TableRow> judged_row(const Meter& meter, Row id, const search::FaultFilter& filter);
+std::optional<TableRow> judged_row(const Meter& meter, Row id, const plan::FaultFilter& filter);
 
 }  // namespace holdfast::suite

@@ -137,11 +137,10 @@ class Candidates {
 };
 
 // Returns the lock file with these settings, or nullopt if its lock does not support them.
-std::optional<search::Subject> with_settings(const model::Scenario& file,
-                                             const Settings& settings) {
+std::optional<plan::Subject> with_settings(const model::Scenario& file, const Settings& settings) {
   try {
-    auto parsed = search::parse_subject(file.text, file.file, both(settings, file.overrides));
-    if (auto* subject = std::get_if<search::Subject>(&parsed)) return std::move(*subject);
+    auto parsed = plan::parse_subject(file.text, file.file, both(settings, file.overrides));
+    if (auto* subject = std::get_if<plan::Subject>(&parsed)) return std::move(*subject);
   } catch (const external::Failure& failure) {
     if (failure.exit_code != external::Failure::kRejected) throw;
   }
@@ -149,7 +148,7 @@ std::optional<search::Subject> with_settings(const model::Scenario& file,
 }
 
 // Returns the rows of `table` that `changed` fixes, or none if it breaks a requirement.
-std::vector<TableRow*> rows_fixed_by(const search::Subject& changed, Table& table) {
+std::vector<TableRow*> rows_fixed_by(const plan::Subject& changed, Table& table) {
   const Meter meter(changed, table.job.length);
   const auto judge = [&](Row id) { return judged_row(meter, id, {}).value_or(TableRow{id}); };
 
@@ -179,7 +178,7 @@ std::vector<TableRow*> rows_fixed_by(const search::Subject& changed, Table& tabl
 
 }  // namespace
 
-void add_fixes(const search::Subject& subject, const search::SearchOptions& options, Table& table) {
+void add_fixes(const plan::Subject& subject, const search::SearchOptions& options, Table& table) {
   const std::size_t missed = table.rows_where(&TableRow::misses_requirement).size();
   std::map<Row, std::size_t> reach;  // How many rows the fix of a row fixes.
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "scenarios/src/model/files/file_text.h"
-#include "scenarios/src/search/plan.h"
+#include "scenarios/src/plan/plan.h"
 #include "scenarios/src/search/shrink.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 #include "tests/lockcore/random/lock_core_rules.h"
@@ -20,22 +20,22 @@ double cpu_time() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 
 // The trials of `holdfast test` for one file.
 struct Search {
-  std::shared_ptr<const search::Subject> subject;  // The plan refers to it, so it must not move.
-  std::vector<search::PlannedTrial> plan = search::plan_trials(*subject, {});
+  std::shared_ptr<const plan::Subject> subject;  // The plan refers to it, so it must not move.
+  std::vector<plan::PlannedTrial> plan = plan::plan_trials(*subject, {});
   std::size_t runs = 0;
   double seconds = 0;
 
-  search::Trial next_trial() {
+  plan::Trial next_trial() {
     const std::size_t index = runs++;
     if (index < plan.size()) return plan[index].completed().trial;
-    return search::random_trial(*subject, {}, /*seed=*/1, index - plan.size());
+    return plan::random_trial(*subject, {}, /*seed=*/1, index - plan.size());
   }
 };
 
 Search load_example(const std::string& file, const std::map<std::string, std::string>& set = {}) {
   const std::string text = model::read_text_file(file).value_or("");
-  return {std::make_shared<search::Subject>(
-      std::get<search::Subject>(search::parse_subject(text, file, set)))};
+  return {std::make_shared<plan::Subject>(
+      std::get<plan::Subject>(plan::parse_subject(text, file, set)))};
 }
 
 std::vector<Search> searches_for(const std::string& protocol) {
@@ -53,7 +53,7 @@ std::vector<Search> searches_for(const std::string& protocol) {
 // Shrinks a violation, and returns the columns "faults", "clients" and "finding".
 std::string describe(const Search& search, const model::Scenario& scenario,
                      const check::Finding& bug) {
-  const search::Example example{search::trial_text(scenario), bug};
+  const search::Example example{plan::trial_text(scenario), bug};
   const auto shrunk = search::shrink(*search.subject, example, [] { return false; });
   const auto found = search.subject->parse(shrunk.trial).value_or(model::Scenario());
   return fmt::format("{:6} {:7}  {}: {} ({})", found.faults.size(), found.clients.size(),
@@ -78,7 +78,7 @@ bool print_first_bug(double cpu_seconds, const std::string& protocol) {
     const auto scenario = next.subject->scenario_of(next.next_trial());
     if (!scenario) continue;
     simulated::SimRun run(*scenario);
-    const check::CheckResult& result = run.run(search::kTrialSeed);
+    const check::CheckResult& result = run.run(plan::kTrialSeed);
     ++runs;
 
     const auto violations = engine::classify(*scenario, run.history(), result);

@@ -17,9 +17,9 @@
 #include <vector>
 
 #include "reports/check/checker.h"
-#include "scenarios/src/analysis/expectations.h"
-#include "scenarios/src/engine/scenario_runs.h"
 #include "scenarios/src/model/read/parse.h"
+#include "scenarios/src/run/expectations.h"
+#include "scenarios/src/run/scenario_runs.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 #include "tests/lockcore/mutants/first_bug.h"
 #include "tests/lockcore/random/fleet.h"
@@ -61,8 +61,8 @@ bool check_control(const NegativeControl& control, Scenario scenario, bool mutat
   simulated::SimRun run(scenario);
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
     const check::CheckResult& result = run.run(seed);
-    tally.add(engine::tally_run(scenario, run.history(),
-                                check::with_lock_core_rules(run.history(), result)));
+    tally.add(run::tally_run(scenario, run.history(),
+                             check::with_lock_core_rules(run.history(), result)));
   }
 
   bool good = true;

@@ -6,32 +6,32 @@
 
 #include "scenarios/src/engine/classify.h"
 #include "scenarios/src/model/files/file_text.h"
-#include "scenarios/src/search/random_faults.h"
+#include "scenarios/src/plan/random_faults.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 #include "tests/lockcore/random/lock_core_rules.h"
 
 namespace holdfast::random {
 namespace {
 
-search::Subject subject_with_ttl(const std::string& file, int ttl_ms) {
+plan::Subject subject_with_ttl(const std::string& file, int ttl_ms) {
   const std::string text = model::read_text_file(file).value();
   std::map<std::string, std::string> set{{"/lock/ttl", fmt::format("\"{}ms\"", ttl_ms)},
                                          {"/lock/retry", fmt::format("\"{}ms\"", ttl_ms / 10)}};
   if (text.find("\"every\"") != text.npos) {
     set["/lock/protocol/every"] = fmt::format("\"{}ms\"", ttl_ms / 3);
   }
-  auto parsed = search::parse_subject(text, file, set);
+  auto parsed = plan::parse_subject(text, file, set);
   if (const auto* errors = std::get_if<1>(&parsed)) throw std::logic_error(errors->front().text());
-  return std::get<search::Subject>(std::move(parsed));
+  return std::get<plan::Subject>(std::move(parsed));
 }
 
-void run_trial(const search::Subject& subject, std::uint64_t number, Outcome& outcome) {
-  search::Trial trial = search::random_trial(subject, {}, search::kTrialSeed, number);
+void run_trial(const plan::Subject& subject, std::uint64_t number, Outcome& outcome) {
+  plan::Trial trial = plan::random_trial(subject, {}, plan::kTrialSeed, number);
   // The search omits the epilogue only for the built-in lock.
-  if (subject.scenario.lock.is_built_in()) search::add_epilogue(trial.workload, subject.scenario);
+  if (subject.scenario.lock.is_built_in()) plan::add_epilogue(trial.workload, subject.scenario);
   const model::Scenario scenario = subject.scenario_of(trial).value();
   simulated::SimRun run(scenario);
-  const check::CheckResult& result = run.run(search::kTrialSeed);
+  const check::CheckResult& result = run.run(plan::kTrialSeed);
   ++outcome.runs;
 
   for (const check::Check check : kUnconditionalInvariants) {
@@ -46,7 +46,7 @@ void run_trial(const search::Subject& subject, std::uint64_t number, Outcome& ou
   const auto found = engine::classify(scenario, run.history(), result);
   const std::string group = found.empty() ? "retry_progress.h" : found.front().slug();
   outcome.violations.push_back(
-      {number, *bug, "// " + group + "\n" + subject.file_text(search::trial_text(scenario))});
+      {number, *bug, "// " + group + "\n" + subject.file_text(plan::trial_text(scenario))});
 }
 
 }  // namespace
@@ -55,7 +55,7 @@ Outcome run_correct_lock(const std::string& file, std::uint64_t first, std::uint
   constexpr std::array kTtlsMs{1'000, 2'000, 3'000, 10'000, 60'000};
   Outcome outcome;
   for (std::size_t i = 0; i < kTtlsMs.size(); ++i) {
-    const search::Subject subject = subject_with_ttl(file, kTtlsMs[i]);
+    const plan::Subject subject = subject_with_ttl(file, kTtlsMs[i]);
     for (std::uint64_t run = i; run < count; run += kTtlsMs.size()) {
       run_trial(subject, first + run, outcome);
     }

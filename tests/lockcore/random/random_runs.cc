@@ -51,7 +51,7 @@ bool is_only_cause(const Conditions& one, const Row& row, const CheckedGuarantee
 }
 
 // Returns the kinds of faults that a counterexample for the class needs.
-search::FaultFilter filter_for(FaultClass fault_class) {
+plan::FaultFilter filter_for(FaultClass fault_class) {
   switch (fault_class) {
     case FaultClass::restart_without_keys:
       return {{"crash", "restart"}};

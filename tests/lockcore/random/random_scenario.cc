@@ -5,8 +5,8 @@
 #include <stdexcept>
 #include <string_view>
 
-#include "scenarios/src/search/draw.h"
-#include "scenarios/src/search/random_faults.h"
+#include "scenarios/src/plan/draw.h"
+#include "scenarios/src/plan/random_faults.h"
 
 namespace holdfast::random {
 namespace {
@@ -106,7 +106,7 @@ class Generator {
     return text + " }";
   }
 
-  search::Draw draw_;
+  plan::Draw draw_;
   const std::optional<std::string>& protocol_;
   std::string_view persistence_;
   std::int64_t nodes_ = 1, replicas_ = 0;
@@ -118,16 +118,16 @@ class Generator {
 }  // namespace
 
 std::string random_scenario(std::uint64_t seed, const std::optional<std::string>& protocol,
-                            const search::FaultFilter& filter) {
+                            const plan::FaultFilter& filter) {
   const std::string setup = Generator(seed, protocol).make();
-  const auto parsed = search::parse_subject(setup, fmt::format("random-{}.json", seed));
+  const auto parsed = plan::parse_subject(setup, fmt::format("random-{}.json", seed));
   if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
     throw std::logic_error(errors->front().text() + "\n" + setup);
   }
-  const auto& subject = std::get<search::Subject>(parsed);
+  const auto& subject = std::get<plan::Subject>(parsed);
   const auto scenario = subject.scenario_of(random_trial(subject, filter, seed, 1));
   if (!scenario) throw std::logic_error("the trial is invalid\n" + setup);
-  return subject.file_text(search::trial_text(*scenario));
+  return subject.file_text(plan::trial_text(*scenario));
 }
 
 }  // namespace holdfast::random

@@ -67,7 +67,7 @@ TEST(Lint, FindsNondeterminismInSimulatedCode) {
       1U);
   EXPECT_EQ(nondeterminism(sample("lockcore/a.cc", {"std::random_device d;"})).size(), 1U);
   EXPECT_EQ(nondeterminism(sample("reports/a.cc", {"getenv(\"X\");"})).size(), 1U);
-  EXPECT_EQ(nondeterminism(sample("scenarios/src/analysis/a.cc", {"std::thread t;"})).size(), 1U);
+  EXPECT_EQ(nondeterminism(sample("scenarios/src/replay/a.cc", {"std::thread t;"})).size(), 1U);
   EXPECT_TRUE(nondeterminism(sample("scenarios/src/cli/a.cc", {"std::thread t;"})).empty());
   EXPECT_TRUE(nondeterminism(sample("sim/a.cc", {"// std::thread"})).empty());
 }
@@ -108,11 +108,11 @@ TEST(Lint, ProgramIncludesOnlyLowerLayers) {
                sample("scenarios/src/" + from, {"#include \"scenarios/src/" + to + '"'}))
         .empty();
   };
-  EXPECT_TRUE(is_allowed("analysis/a.cc", "worlds/live/network/b.h"));
+  EXPECT_TRUE(is_allowed("replay/a.cc", "worlds/live/network/b.h"));
   EXPECT_TRUE(is_allowed("clients/external/a.cc", "clients/b.h"));
   EXPECT_FALSE(is_allowed("clients/a.cc", "clients/external/b.h"));
-  EXPECT_FALSE(is_allowed("worlds/live/a.cc", "analysis/b.h"));
-  EXPECT_FALSE(is_allowed("commands/sweep/a.cc", "search/b.h"));
+  EXPECT_FALSE(is_allowed("worlds/live/a.cc", "replay/b.h"));
+  EXPECT_FALSE(is_allowed("sweep/a.cc", "search/b.h"));
   EXPECT_FALSE(is_allowed("cli/a.cc", "unlisted/b.h"));
 }
 

@@ -16,13 +16,22 @@ std::string at(const SourceFile& file, std::size_t line, std::string_view what) 
 // The layers of scenarios/src, lowest first. A folder may include itself and lower layers, but not
 // its neighbours in the same layer.
 const std::vector<std::vector<std::string_view>> kProgramLayers = {
-    {"model/", "util/"},   {"clients/", "faults/", "traffic/"},
-    {"clients/external/"}, {"worlds/common/"},
-    {"worlds/simulated/"}, {"worlds/live/"},
-    {"engine/"},           {"analysis/"},
-    {"analysis/live/"},    {"sweep/", "search/"},
-    {"suite/measure/"},    {"suite/"},
-    {"suite/render/"},     {"cli/"}};
+    {"model/", "util/"},
+    {"clients/", "faults/", "traffic/"},
+    {"clients/external/"},
+    {"worlds/common/"},
+    {"worlds/simulated/"},
+    {"worlds/live/"},
+    {"engine/"},
+    {"replay/"},
+    {"run/"},
+    {"run/live/"},
+    {"plan/"},
+    {"sweep/", "search/"},
+    {"suite/measure/"},
+    {"suite/"},
+    {"suite/render/"},
+    {"cli/"}};
 
 struct Place {
   std::size_t layer = 0;
@@ -121,7 +130,7 @@ Findings bad_awaits(const SourceFile& file) {
 }
 
 Findings nondeterminism(const SourceFile& file) {
-  // The files of engine/ and analysis/ divide whole runs among threads, and time them for the
+  // The files of engine/ and run/ divide whole runs among threads, and time them for the
   // report.
   static constexpr std::array kExemptPaths{
       "lockcore/src/blocking/",  // A simulation has one thread, so no mutex ever blocks.
@@ -134,10 +143,10 @@ Findings nondeterminism(const SourceFile& file) {
       "scenarios/src/clients/external/",
       "scenarios/src/util/",
       "scenarios/src/traffic/secrets.cc",  // Passed variables are an input of the run.
-      "scenarios/src/analysis/live/",
+      "scenarios/src/run/live/",
       "scenarios/src/engine/runner.cc",
-      "scenarios/src/engine/scenario_runs.cc",
-      "scenarios/src/analysis/scenario_result.cc",
+      "scenarios/src/run/scenario_runs.cc",
+      "scenarios/src/run/scenario_result.cc",
       "scenarios/src/search/",
       "scenarios/src/cli/",
       "tests/"};

@@ -22,7 +22,7 @@ echo "== the catalogue, in both worlds and with a live clock fault"
 holdfast run gc-pause --world both
 holdfast run fast-server-clock --world live
 ls "$prefix"/lib/holdfast/holdfast-{host-shim.so,runtime} "$data"/{scenario,protocol}.schema.json \
-  "$data"/{comparisons/{alternatives,libraries},examples/{explore,sweep}} >/dev/null
+  "$data"/{comparisons/{alternatives,libraries},examples/{locks,sweep}} >/dev/null
 
 echo "== test and compare"
 echo '{ "servers": { "n1": {} }, "lock": { "protocol": "bare-del", "ttl": "1s" } }' >lock.json

@@ -23,10 +23,10 @@ constexpr const char* kNoisyTrial = R"({
               { "reset": ["C", "n1"], "at": "15s" } ],
   "until": "60s" })";
 
-Subject subject_with(const std::string& protocol) {
+plan::Subject subject_with(const std::string& protocol) {
   const std::string text =
       R"({ "servers": { "n1": {} }, "lock": { "ttl": "2s", "protocol": ")" + protocol + "\" } }";
-  return std::get<Subject>(parse_subject(text, "subject.json"));
+  return std::get<plan::Subject>(plan::parse_subject(text, "subject.json"));
 }
 
 Example foreign_delete_in(const std::string& trial) {
@@ -67,7 +67,7 @@ TEST(Shrinker, ReplacesAPauseWithinARoundTripByALostReply) {
                         { "release": "job" } ] },
     "faults": [ { "pause": "A", "for": "3s", "after": "700us",
                   "on": { "client": "A", "point": "acquire_sent" } } ] })"};
-  const Subject subject = subject_with("setnx-expire");
+  const plan::Subject subject = subject_with("setnx-expire");
   const model::Scenario scenario = subject.parse(example.trial).value();
   simulated::SimRun run(scenario);
   const check::CheckResult& result = run.run(example.seed);
@@ -84,10 +84,10 @@ TEST(Margins, MoveTheStartOfAFaultAndASleepBetweenTurns) {
     "clients": { "A": [ { "acquire": "job" }, { "release": "job" }, { "sleep": "400ms" } ] },
     "faults": [ { "pause": "A", "at": "999999us", "for": "3s" } ] })")
                                  .value();
-  for (const Shift& shift : shifts_of(scenario)) shift(scenario, Ms(200));
-  EXPECT_EQ(scenario.faults[0].when.at, Ms(1200));
-  EXPECT_EQ(scenario.clients[0].steps.front().duration, Ms(200));
-  EXPECT_EQ(scenario.clients[0].steps.back().duration, Ms(600));
+  for (const Shift& shift : shifts_of(scenario)) shift(scenario, plan::Ms(200));
+  EXPECT_EQ(scenario.faults[0].when.at, plan::Ms(1200));
+  EXPECT_EQ(scenario.clients[0].steps.front().duration, plan::Ms(200));
+  EXPECT_EQ(scenario.clients[0].steps.back().duration, plan::Ms(600));
 }
 
 TEST(Shrinker, RoundsDurations) {

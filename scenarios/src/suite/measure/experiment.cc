@@ -104,7 +104,7 @@ std::vector<Step> rival_steps(const Stage& stage, const Experiment& experiment,
   std::vector<Step> steps = job_steps(stage, rival.wait, rival.job.value_or(short_job));
   Step& acquire = steps.front();
   if (rival.wait > Duration()) keep_calling(stage, acquire);
-  if (rival.is_hasty && !search::is_election(stage.subject.scenario)) {
+  if (rival.is_hasty && !plan::is_election(stage.subject.scenario)) {
     acquire.retry = ceil<Ms>(rival.wait / kHastyAttempts);
     acquire.wait_per_call = Duration();
   }
@@ -122,13 +122,13 @@ std::optional<Duration> measure_timeout(const Stage& stage) {
     const model::Partition held{model::PartitionMode::buffer, model::Direction::to_client};
     return stage.parts.on_masters(held, "A", at.onset.when, stage.parts.ttl);
   }};
-  const Onset sent{kInAcquire, search::at_hit("A", Failpoint::command_sent, 1)};
+  const Onset sent{kInAcquire, plan::at_hit("A", Failpoint::command_sent, 1)};
   const auto scenario =
       stage.scenario_of({.form = &silence, .onset = sent, .job = stage.short_job, .waits = false});
   if (!scenario) return std::nullopt;
 
   simulated::SimRun run(*scenario);
-  run.run(search::kTrialSeed);
+  run.run(plan::kTrialSeed);
   const history::History& history = run.history();
   const auto fired =
       std::ranges::find(history.events, history::Kind::fault_fired, &history::Event::kind);
@@ -153,13 +153,13 @@ std::optional<Duration> measure_timeout(const Stage& stage) {
 
 }  // namespace
 
-Stage::Stage(const search::Subject& tested) : subject(tested), parts(tested) {
+Stage::Stage(const plan::Subject& tested) : subject(tested), parts(tested) {
   const FaultForm no_fault;
   const auto scenario = scenario_of({.form = &no_fault, .job = short_job});
   if (!scenario) return;
 
   simulated::SimRun run(*scenario);
-  run.run(search::kTrialSeed);
+  run.run(plan::kTrialSeed);
   const report::Record record(run.history());
   Duration acquire{};
   for (const check::GrantIndex index : record.acquired) {
@@ -202,13 +202,13 @@ Faults Stage::faults_of(const Experiment& experiment) const {
     const Rival& rival = experiment.rivals[i];
     const Duration sleep = first_sleep(experiment, rival), crash = sleep / 2;
     const model::Crash restart{.restart_after = rival.arrival - sleep - crash};
-    all.push_back(search::on_process(restart, at.rivals[i], {.at = crash}));
+    all.push_back(plan::on_process(restart, at.rivals[i], {.at = crash}));
   }
   return all;
 }
 
 std::optional<model::Scenario> Stage::scenario_of(const Experiment& experiment) const {
-  search::Workload load{.keys = {parts.key}, .keeps_long_waits = true};
+  plan::Workload load{.keys = {parts.key}, .keeps_long_waits = true};
   const auto add = [&](const std::string& name, std::vector<Step> steps) {
     load.clients.push_back(
         {.name = name, .abort_on_loss = parts.aborts_on_loss, .steps = std::move(steps)});
@@ -223,7 +223,7 @@ std::optional<model::Scenario> Stage::scenario_of(const Experiment& experiment) 
   // A lock may leave the key of each earlier job to expire.
   const Duration before = kStart + experiment.earlier_jobs * parts.ttl + experiment.idle;
   const Duration jobs = (2 + experiment.later_jobs) * experiment.job;
-  load.until_ms = search::to_ms(before + jobs + waiting_rival(experiment.size).wait + parts.ttl);
+  load.until_ms = plan::to_ms(before + jobs + waiting_rival(experiment.size).wait + parts.ttl);
   return subject.scenario_of({std::move(load), faults_of(experiment)});
 }
 

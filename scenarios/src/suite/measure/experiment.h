@@ -10,12 +10,12 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/src/search/trial_parts.h"
+#include "scenarios/src/plan/trial_parts.h"
 
 namespace holdfast::suite {
 
-using search::Faults;
-using search::Ms;
+using plan::Faults;
+using plan::Ms;
 
 // Where in a job a fault can begin. The values are bits, so that they can form a set.
 enum Phase : std::uint16_t {
@@ -40,7 +40,7 @@ using Phases = int;
 struct Onset {
   Phase phase = kBeforeAcquire;
   model::Trigger when = {};
-  model::Trigger when_to_stop = when;  // For a pause or a crash. See search::Site::between.
+  model::Trigger when_to_stop = when;  // For a pause or a crash. See plan::Site::between.
 };
 
 // What a FaultForm needs to know about a run.
@@ -86,13 +86,13 @@ struct Experiment {
   int later_jobs = 0;  // A then tries this many more, each at once and without waiting.
 
   std::vector<Rival> rivals = {};
-  std::uint64_t seed = search::kTrialSeed;
+  std::uint64_t seed = plan::kTrialSeed;
 };
 
 // The lock under test, with the times from which experiments are built.
 struct Stage {
   // Simulates a few jobs. `subject` must outlive the stage. Throws like SimRun::run().
-  explicit Stage(const search::Subject& subject);
+  explicit Stage(const plan::Subject& subject);
 
   // Returns nullopt if the run would exceed a limit of the file format.
   std::optional<model::Scenario> scenario_of(const Experiment& experiment) const;
@@ -100,8 +100,8 @@ struct Stage {
   // Returns a rival that comes just after A's grant, and outwaits a delay of this length.
   Rival waiting_rival(Duration delay) const;
 
-  const search::Subject& subject;
-  const search::TrialParts parts;
+  const plan::Subject& subject;
+  const plan::TrialParts parts;
 
   // When A first calls. Clients have connected by then, and a fault can begin before it.
   static constexpr Ms kStart{500};
@@ -110,7 +110,7 @@ struct Stage {
   Ms short_job{1};   // Long enough for a rival to arrive and be refused.
   // The time in which a replica takes over. A Cluster needs up to two timeouts to agree on a
   // failure, and one second covers the delays of a manual failover.
-  const Ms takeover{2 * search::failover_ms(subject.scenario) + 1'000};
+  const Ms takeover{2 * plan::failover_ms(subject.scenario) + 1'000};
   std::optional<Duration> timeout = {};  // When A gives up on a reply, if it does within a TTL.
   std::vector<std::string> keys = {};    // What a holder has on the servers.
 };

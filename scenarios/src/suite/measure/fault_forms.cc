@@ -11,7 +11,7 @@ using model::Direction;
 using model::Fault;
 using model::Partition;
 using model::PartitionMode;
-using search::on_process;
+using plan::on_process;
 using Forms = std::vector<FaultForm>;
 using Hosts = std::vector<std::string>;
 using enum FaultForm::Target;
@@ -67,7 +67,7 @@ Forms outages(const Stage& stage) {
   Forms forms{{holder, kBeforeCalls, kBeforeRelease | kInAcquire | kWhileWaiting, refused},
               {holder, kBeforeRenewal | kInAcquire | kInRenewal, kBeforeCalls,
                cut(PartitionMode::hold), true, true},
-              {holder, kBeforeRenewal, kBeforeRelease, on_links(stage, search::rejected_writes())},
+              {holder, kBeforeRenewal, kBeforeRelease, on_links(stage, plan::rejected_writes())},
               {holder, kBeforeRenewal | kAtCommands, kInAcquire, cut(PartitionMode::stall)},
               {holder, kInAcquire | kInRenewal, kInAcquire,
                cut(PartitionMode::buffer, Direction::to_client), true},
@@ -110,7 +110,7 @@ Forms minority_outages(const Stage& stage) {
 
   Forms forms;
   for (const Fault& failure :
-       {Fault(model::Crash{}), Fault(model::Pause{}), Fault(search::rejected_writes())}) {
+       {Fault(model::Crash{}), Fault(model::Pause{}), Fault(plan::rejected_writes())}) {
     // A lock that asks its masters in turn suffers most if the first ones fail.
     const auto on_first = [all = on_masters(stage, failure), minority](const Placement& at) {
       Faults faults = all(at);

@@ -79,8 +79,8 @@ class RowMeter {
     if (row_ == Row::long_work && required_) try_whole_job(forms.front(), *required_);
     if (row_ == Row::no_fault) {
       try_whole_job(forms.front(), job_);
-      const search::Subject& subject = stage_.subject;
-      if (subject.workload) run(subject.scenario_of({*subject.workload}), search::kTrialSeed, {});
+      const plan::Subject& subject = stage_.subject;
+      if (subject.workload) run(subject.scenario_of({*subject.workload}), plan::kTrialSeed, {});
     }
 
     // Whatever a fault does to a holder has happened by then, so the rest of a job adds only cost.
@@ -194,7 +194,7 @@ class RowMeter {
   // Runs a job of this length alone, and notes if it does not finish.
   void try_whole_job(const FaultForm& no_fault, Duration length) {
     const WitnessPtr alone =
-        run(stage_.scenario_of({.form = &no_fault, .job = length}), search::kTrialSeed, {});
+        run(stage_.scenario_of({.form = &no_fault, .job = length}), plan::kTrialSeed, {});
     const auto is_whole = [&](const Hold& hold) {
       return hold.end - hold.begin >= length && (hold.has_written || !stage_.parts.resource);
     };
@@ -349,7 +349,7 @@ class RowMeter {
       return 1 + kPercentsOfTimeout.size();
     }
     if (phase == kAfterRace || phase == kDuringFsync) return kSeedsOfRace;
-    const bool elects = needs_promotion(row_) && search::failover_ms(stage_.subject.scenario) > 0;
+    const bool elects = needs_promotion(row_) && plan::failover_ms(stage_.subject.scenario) > 0;
     return elects ? kSeedsOfElection : 1;
   }
 
@@ -466,14 +466,14 @@ class RowMeter {
 
 }  // namespace
 
-Meter::Meter(const search::Subject& subject, Duration job)
+Meter::Meter(const plan::Subject& subject, Duration job)
     : stage_(subject),
       job_(job),
       without_fault_(
           RowMeter(stage_, job, Row::no_fault, {}).measure(forms_of(Row::no_fault, stage_))) {}
 
 std::optional<RowMeasurement> Meter::measure(Row row, std::optional<Duration> required,
-                                             const search::FaultFilter& filter) const {
+                                             const plan::FaultFilter& filter) const {
   if (row == Row::no_fault) return without_fault_;
   std::vector<FaultForm> forms = forms_of(row, stage_);
   const std::size_t removed = std::erase_if(forms, [&](const FaultForm& form) {

@@ -16,7 +16,7 @@
 #include <optional>
 #include <string>
 
-#include "scenarios/src/search/fault_filter.h"
+#include "scenarios/src/plan/fault_filter.h"
 #include "scenarios/src/suite/measure/observation.h"
 #include "scenarios/src/suite/measure/rows.h"
 
@@ -47,12 +47,12 @@ struct RowMeasurement {
 class Meter {
  public:
   // `subject` must outlive the meter.
-  Meter(const search::Subject& subject, Duration job);
+  Meter(const plan::Subject& subject, Duration job);
 
   // Returns nullopt if the row does not apply to the lock, or if the filter removes all its faults.
   // `required` is a size that must be tried exactly.
   std::optional<RowMeasurement> measure(Row row, std::optional<Duration> required,
-                                        const search::FaultFilter& filter) const;
+                                        const plan::FaultFilter& filter) const;
 
   const model::Scenario& lock_file() const { return stage_.subject.scenario; }
 

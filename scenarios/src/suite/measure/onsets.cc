@@ -3,19 +3,19 @@
 #include <algorithm>
 
 #include "reports/explain/commands.h"
-#include "scenarios/src/search/sites.h"
+#include "scenarios/src/plan/sites.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::suite {
 namespace {
 
-using search::at_hit;
+using plan::at_hit;
 
 // Returns the times, counted from A's grant, at which A sends its first renewal, and the renewal
 // that ends its longest silence. Returns only one if they are the same, and none without renewals.
 std::vector<Duration> critical_renewals(const Stage& stage, const model::Scenario& scenario) {
   simulated::SimRun run(scenario);
-  run.record_messages(search::kTrialSeed, 0);
+  run.record_messages(plan::kTrialSeed, 0);
   const report::Record record(run.history());
 
   std::vector<Duration> renewals;
@@ -35,7 +35,7 @@ std::vector<Duration> critical_renewals(const Stage& stage, const model::Scenari
 }
 
 // Returns the phase of a command, or nullopt if no fault needs to begin there.
-std::optional<Phase> phase_of(const search::Site& site) {
+std::optional<Phase> phase_of(const plan::Site& site) {
   const bool acquires = site.call == history::Call::acquire;
   if (site.client == "B") return acquires ? std::optional(kWhileWaiting) : std::nullopt;
   if (acquires) return kInAcquire;
@@ -68,7 +68,7 @@ std::vector<Onset> find_onsets(const Stage& stage, Duration job, const std::vect
   onsets.push_back(after_jobs(stage, 1));
   if (!scenario) return onsets;
 
-  for (const search::Site& site : find_sites(*scenario, search::SiteDetail::command).all) {
+  for (const plan::Site& site : find_sites(*scenario, plan::SiteDetail::command).all) {
     if (const auto phase = phase_of(site)) onsets.push_back({*phase, site.sent, site.between});
   }
   return onsets;

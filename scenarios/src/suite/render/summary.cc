@@ -12,7 +12,7 @@
 #include "reports/render/outcome.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
-#include "scenarios/src/analysis/verdict_text.h"
+#include "scenarios/src/run/verdict_text.h"
 #include "scenarios/src/suite/render/table_notes.h"
 #include "scenarios/src/suite/render/table_text.h"
 
@@ -77,7 +77,7 @@ std::string render_caveats(const SearchResult& result) {
     text += row("check", "gave no result in " + counted(result.totals.runs - check->second, "run"));
   }
   if (result.totals.ttl_margin > 0) {
-    text += row("TTL", analysis::ttl_margin_text(result.totals.ttl_margin));
+    text += row("TTL", run::ttl_margin_text(result.totals.ttl_margin));
   }
   for (const std::string& warning : result.totals.version_warnings) text += row("warning", warning);
 

@@ -11,7 +11,7 @@
 #include "reports/check/busy_loop.h"
 #include "reports/history/history.h"
 #include "scenarios/src/clients/recorder.h"
-#include "scenarios/src/worlds/common/lock_keys.h"
+#include "scenarios/src/worlds/common/keys/lock_keys.h"
 #include "sim/core/kernel.h"
 #include "sim/redis/server.h"
 

@@ -1,5 +1,5 @@
 // Runs a sample of the encodings in lock_keys_test.cc on real Redis.
-#include "tests/scenarios/worlds/simulated/encoded_locks.h"
+#include "tests/scenarios/worlds/common/encoded_locks.h"
 
 #include <gtest/gtest.h>
 

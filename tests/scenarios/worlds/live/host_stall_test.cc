@@ -4,13 +4,13 @@
 #include <chrono>
 #include <variant>
 
-#include "scenarios/src/analysis/live/live_result.h"
 #include "scenarios/src/model/read/parse.h"
+#include "scenarios/src/run/live/live_result.h"
 
 namespace holdfast::live {
 namespace {
 
-using analysis::may_be_caused_by_stall;
+using run::may_be_caused_by_stall;
 
 using check::Check;
 using namespace std::chrono_literals;

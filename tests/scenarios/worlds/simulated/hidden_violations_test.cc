@@ -9,7 +9,7 @@
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
-namespace holdfast::analysis {
+namespace holdfast::simulated {
 namespace {
 
 using check::Check;
@@ -195,4 +195,4 @@ TEST(HiddenViolations, ClientIsPausedWhileAnyThreadIs) {
 }
 
 }  // namespace
-}  // namespace holdfast::analysis
+}  // namespace holdfast::simulated

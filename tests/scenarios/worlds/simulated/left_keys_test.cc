@@ -7,7 +7,7 @@
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
-namespace holdfast::analysis {
+namespace holdfast::simulated {
 namespace {
 
 // Returns the number of seeds, out of 100, for which `key-left-behind` does not hold.
@@ -61,4 +61,4 @@ TEST(LeftKeys, ClusterOutageIsNotALeak) {
 }
 
 }  // namespace
-}  // namespace holdfast::analysis
+}  // namespace holdfast::simulated

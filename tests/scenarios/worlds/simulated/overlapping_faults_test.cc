@@ -9,7 +9,7 @@
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
-namespace holdfast::analysis {
+namespace holdfast::simulated {
 namespace {
 
 using history::Event;
@@ -138,4 +138,4 @@ TEST(OverlappingFaults, RestartAfterSkipsARunningServer) {
 }
 
 }  // namespace
-}  // namespace holdfast::analysis
+}  // namespace holdfast::simulated

@@ -9,7 +9,7 @@
 
 #include "scenarios/src/model/read/parse.h"
 
-namespace holdfast::analysis {
+namespace holdfast::simulated {
 namespace {
 
 using check::Check;
@@ -286,4 +286,4 @@ TEST(SimRun, FailpointPausesThreadBeforeItSends) {
 }
 
 }  // namespace
-}  // namespace holdfast::analysis
+}  // namespace holdfast::simulated

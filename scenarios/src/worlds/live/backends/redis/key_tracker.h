@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "reports/history/history.h"
-#include "scenarios/src/worlds/common/lock_keys.h"
+#include "scenarios/src/worlds/common/keys/lock_keys.h"
 #include "scenarios/src/worlds/live/backends/redis/clock_timeline.h"
 #include "scenarios/src/worlds/live/backends/redis/monitor.h"
 #include "scenarios/src/worlds/live/live_history.h"

@@ -9,7 +9,7 @@
 
 #include "reports/history/history.h"
 #include "scenarios/src/model/model.h"
-#include "scenarios/src/worlds/common/lock_keys.h"
+#include "scenarios/src/worlds/common/keys/lock_keys.h"
 #include "scenarios/src/worlds/live/backends/backend.h"
 #include "scenarios/src/worlds/live/backends/redis/clock_timeline.h"
 #include "scenarios/src/worlds/live/backends/redis/existing_servers.h"

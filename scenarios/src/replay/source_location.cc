@@ -1,0 +1,196 @@
+#include "scenarios/src/replay/source_location.h"
+
+#include <fmt/format.h>
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <array>
+#include <boost/algorithm/string/predicate.hpp>
+#include <filesystem>
+#include <iterator>
+#include <ranges>
+
+#include "reports/explain/explain.h"
+#include "scenarios/src/clients/external/capabilities.h"
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/replay/collision.h"
+#include "scenarios/src/replay/stack_frames.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::replay {
+namespace {
+
+using external::Stack;
+using report::Frame;
+
+// The Redis clients, and what they are built on.
+constexpr auto kClientPackages = std::to_array<std::string_view>({"/redis/",
+                                                                  "/valkey/",
+                                                                  "/aioredis/",
+                                                                  "/coredis/",
+                                                                  "/ioredis/",
+                                                                  "/iovalkey/",
+                                                                  "/@redis/",
+                                                                  "/standard-as-callback/",
+                                                                  "/go-redis/",
+                                                                  "/redigo@",
+                                                                  "/rueidis@",
+                                                                  "/valkey-go@",
+                                                                  "/lettuce/",
+                                                                  "/redisson/",
+                                                                  "/netty/",
+                                                                  "/reactor/",
+                                                                  "/predis/",
+                                                                  "/Predis/",
+                                                                  "/Illuminate/Redis/Connections/",
+                                                                  "/hiredis/",
+                                                                  "/hiredis-src/",
+                                                                  "/redis++/"});
+
+// Returns true if the frame is in a Redis client library. A lock that ships with a client, such as
+// redis/lock.py or RedissonLock.java, does not count. Native code without line numbers, such as
+// libhiredis.so, does.
+bool is_in_client(const Frame& frame) {
+  if (frame.line == 0) return true;
+  const std::string path = "/" + short_path(frame.file);
+  return std::ranges::any_of(kClientPackages, [&](std::string_view package) {
+    const std::size_t at = path.rfind(package);
+    return at != path.npos && !boost::icontains(path.substr(at), "lock");
+  });
+}
+
+// Returns true for a function that sends any script, such as Symfony's RedisStore::evaluate.
+bool is_script_wrapper(const Frame& frame) {
+  static const RE2 name(
+      R"((?i)(.*\W)?_*(eval(uate|sha|write\w*)?|(eval|run|exec|execute|call)_?(lua|script)))");
+  return RE2::FullMatch(frame.function, name);
+}
+
+// Returns the outer frames that all stacks share, without those of the Redis client.
+Frames common_frames(const std::vector<Stack>& stacks) {
+  std::optional<Frames> common;
+  for (const Stack& stack : stacks) {
+    Frames own = stack.frames;
+    std::erase_if(own, is_in_client);
+    if (own.empty()) continue;
+    const Frames& other = common ? *common : own;
+    const auto difference = std::mismatch(own.rbegin(), own.rend(), other.rbegin(), other.rend());
+    common = Frames(difference.first.base(), own.end());
+  }
+  return common.value_or(Frames());
+}
+
+Frames frames_of_calls(std::vector<Stack> stacks) {
+  std::erase_if(stacks, [](const Stack& stack) { return !stack.in_call; });
+  return common_frames(stacks);
+}
+
+// Returns the frames of the code that sent the command, by comparing the stacks before and after
+// the send. Sets `is_background` if a lock call was in progress, but another stack did the sending.
+Frames frames_of_sender(external::StackProbe probe, bool is_in_call, bool& is_background) {
+  std::ranges::sort(probe.before);
+  std::ranges::sort(probe.after);
+  std::vector<Stack> moved;
+  std::ranges::set_difference(probe.after, probe.before, std::back_inserter(moved));
+
+  std::vector<Stack> senders = moved;
+  std::erase_if(senders, [](const Stack& one) {
+    return one.frames.empty() || !is_in_client(one.frames.front());
+  });
+  is_background = is_in_call && !common_frames(senders).empty() &&
+                  std::ranges::any_of(probe.after, &Stack::in_call) &&
+                  std::ranges::none_of(moved, &Stack::in_call);
+  if (Frames frames = common_frames(senders); !frames.empty() || !is_in_call) return frames;
+
+  // A lock that writes to a socket itself, or through an extension, has no frames in a client.
+  Frames frames = frames_of_calls(moved);
+  return frames.empty() ? frames_of_calls(probe.after) : frames;
+}
+
+// Removes the inner frames that only pass the command `name` on. They are the frames below the
+// first line that mentions the name, if that line has it at the start of a string, as in
+// command("DEL %s", key).
+void skip_command_wrappers(Frames& frames, const std::string& name) {
+  // Do not match a call without arguments: get() belongs to a smart pointer, not a Redis client.
+  const RE2 named(R"((?i)\b)" + RE2::QuoteMeta(name) + R"(([^(]|\([^)]|\($))");
+  const RE2 quoted(R"((?i)["'])" + RE2::QuoteMeta(name) + R"(["' ])");
+  const auto first = std::ranges::find_if(
+      frames, [&](const Frame& frame) { return RE2::PartialMatch(source_line(frame), named); });
+  if (first != frames.end() && RE2::PartialMatch(source_line(*first), quoted)) {
+    frames.erase(frames.begin(), first);
+  }
+}
+
+// Replays the run up to the command, and returns the source location that sent it, or where the
+// caller was blocked.
+report::SourceLocation locate_command(const model::Scenario& scenario,
+                                      const report::ViolationRun& run,
+                                      const report::FaultyCommand& command) {
+  if (!command.message && !command.blocked_at) return {};
+  const history::Message message = command.message ? run.history.messages[*command.message]
+                                                   : history::Message{.client = command.process};
+  const model::DriverSpec* const driver =
+      driver_of(scenario, scenario.clients[message.client - 1U]);
+  if (driver == nullptr || !external::describe(scenario, *driver).stacks) return {};
+
+  const auto probed = [&](history::Nanos at, std::string name) {
+    external::StackProbe probe{message.client, at, std::move(name)};
+    try {
+      simulated::SimRun(scenario).probe_stacks(run.seed, probe);
+    } catch (const external::Failure&) {
+      probe.after.clear();  // The verdict does not depend on this replay.
+    }
+    return probe;
+  };
+
+  Frames frames;
+  if (command.blocked_at) frames = frames_of_calls(probed(*command.blocked_at - 1, "").after);
+  const bool is_wait = !frames.empty();
+  bool is_background = false;
+  if (!is_wait && command.message) {
+    const std::string name = message.text.substr(0, message.text.find(' '));
+    frames = frames_of_sender(probed(message.sent, name), command.is_in_call, is_background);
+    skip_command_wrappers(frames, name);
+    const auto caller = std::ranges::find_if_not(frames, is_script_wrapper);
+    if (boost::istarts_with(name, "EVAL") && caller != frames.end()) {
+      frames.erase(frames.begin(), caller);
+    }
+  }
+  report::SourceLocation location = describe_location(std::move(frames), *driver);
+  location.is_wait = is_wait;
+  location.is_background = is_background;
+  return location;
+}
+
+}  // namespace
+
+void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
+  if (run.labels.empty()) return;
+  if (scenario.application) {
+    if (run.labels.front().label != report::Label::design_limit) show_collision(scenario, run);
+    return;
+  }
+
+  run.location = locate_command(scenario, run, run.explanation.command);
+  const check::Finding& finding = run.explanation.finding;
+  if (run.location.is_background && finding.is(check::Cause::extended_by_non_owner) &&
+      finding.call == check::LockCall::acquire && scenario.lock.options.watchdog) {
+    run.labels.front().remedy += " Start the watchdog only after the acquire has succeeded.";
+  }
+
+  // Each line costs a replay, which only a bug is worth.
+  if (std::ranges::count(run.labels, report::Label::bug, &report::LabelledCause::label) == 0) {
+    return;
+  }
+  for (report::Transcript::Row& row : run.explanation.transcript.rows) {
+    const report::SourceLocation place =
+        locate_command(scenario, run, {.message = row.message, .is_in_call = row.is_in_call});
+    if (place.stack.empty()) continue;
+    const Frame& frame = place.stack[place.chosen];
+    row.line =
+        fmt::format("{}:{}", std::filesystem::path(frame.file).filename().string(), frame.line);
+    if (row.is_faulty && place.is_background) row.line += ", in another thread or task";
+  }
+}
+
+}  // namespace holdfast::replay

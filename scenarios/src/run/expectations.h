@@ -1,0 +1,16 @@
+// Puts the gate's decision about a scenario into words, for the reports.
+#pragma once
+
+#include <cstdint>
+
+#include "reports/report.h"
+#include "scenarios/src/engine/tally.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::run {
+
+// Returns the scenario's result, without examples of its violations. engine/gate.h decides `met`.
+report::ScenarioResult conclude(const model::Scenario& scenario, history::World world,
+                                std::uint64_t first_seed, const engine::Tally& tally);
+
+}  // namespace holdfast::run

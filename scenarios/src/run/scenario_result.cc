@@ -1,0 +1,191 @@
+#include "scenarios/src/run/scenario_result.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "reports/explain/text.h"
+#include "scenarios/src/engine/gate.h"
+#include "scenarios/src/engine/runner.h"
+#include "scenarios/src/replay/fixes.h"
+#include "scenarios/src/replay/labels.h"
+#include "scenarios/src/replay/recorded_runs.h"
+#include "scenarios/src/replay/redundant_faults.h"
+#include "scenarios/src/replay/source_location.h"
+#include "scenarios/src/run/expectations.h"
+#include "scenarios/src/run/negative_controls.h"
+#include "scenarios/src/util/stop.h"
+
+namespace holdfast::run {
+namespace {
+
+void mark_interrupted(report::ScenarioResult& result) {
+  result.interrupted = true;
+  result.met = false;
+  result.not_met_reason.clear();
+  result.verdict_text = result.runs == 0 ? "interrupted" : "interrupted; " + result.verdict_text;
+}
+
+// Returns true if the hundreds of replays that test the fixes would take only about a second.
+// Allows ten seconds if the scenario has failed.
+bool is_fast_to_replay(const history::History& history, bool has_failed) {
+  return !history.setup.has_child_processes() &&
+         history.kernel_events <= (has_failed ? 100'000U : 10'000U);
+}
+
+// Describes the first lease that was lost, or else the last acquire that failed. May return "".
+std::string first_setback(const history::History& history) {
+  const auto text = [&](const history::Event& e) {
+    return "at " + report::seconds(e.at) + " " + report::describe(history, e);
+  };
+  std::string failure;
+  bool has_renewed = false;
+  for (const history::Event& e : history.events) {
+    has_renewed |= e.is(history::Kind::renewal_sent);
+    if (e.is(history::Kind::acquire_returned) && !e.acquired()) failure = text(e);
+    if (!e.is(history::Kind::loss_notified) || e.loss_reason() == history::LossReason::released) {
+      continue;
+    }
+    const bool lacks_watchdog = e.loss_reason() == history::LossReason::expired && !has_renewed &&
+                                !history.setup.locks.front().watchdog;
+    return text(e) + (lacks_watchdog ? "; no watchdog renewed it" : "");
+  }
+  return failure;
+}
+
+using check::Check;
+
+// A kind of violation for which the report needs an example.
+struct Example {
+  Check focus = Check::mutual_exclusion;
+  bool is_bug = false;
+  std::uint64_t seed = 0;  // The lowest seed with this violation.
+  bool expected = true;
+};
+
+// Returns an example for each violated check, preceded by one for its first bug, if any. Unexpected
+// violations come first, and then the most severe.
+std::vector<Example> examples(const report::ScenarioResult& result) {
+  std::vector<Example> all;
+  for (const report::CheckCount& count : result.checks) {
+    if (count.first_bug_seed) all.push_back({count.check, true, *count.first_bug_seed, count.met});
+    if (count.first_violated_seed) {
+      all.push_back({count.check, false, *count.first_violated_seed, count.met});
+    }
+  }
+
+  std::ranges::stable_sort(all, {}, &Example::expected);
+  return all;
+}
+
+// Returns true if `run` already shows the kind of violation that `example` stands for.
+bool covers(const report::ViolationRun& run, const Example& example) {
+  const check::Status& status = run.check_result[example.focus];
+  if (example.is_bug) return std::ranges::any_of(status.findings, &check::Finding::is_bug);
+  return status.state == check::State::violated;
+}
+
+}  // namespace
+
+report::ScenarioResult simulated_result(const model::Scenario& scenario, const RunPlan& plan,
+                                        const engine::Tally& tally, const std::atomic<bool>& stop) {
+  const auto start = std::chrono::steady_clock::now();
+  auto result = conclude_with_controls(scenario, history::World::sim, plan, tally, stop);
+
+  // The tally has only counters, so replay the seeds that the report shows.
+  const auto record = [&](std::uint64_t seed) {
+    return replay::record_violation(scenario, seed, plan.rerun_command(seed));
+  };
+  result.violations = witness_runs(result, record, [&](const auto& run, check::Check check) {
+    return replay::redundant_faults(scenario, run, check);
+  });
+
+  for (report::ViolationRun& run : result.violations) {
+    replay::add_labels(scenario, run);
+    replay::locate_source(scenario, run);
+
+    // A forged shard can name a seed that has no violation.
+    const bool is_violated = run.check_result.verdict == check::RunVerdict::violated;
+    const bool is_wanted = plan.always_test_fixes || is_fast_to_replay(run.history, !result.met);
+    if (is_violated && is_wanted && !stop) {
+      run.fixes = replay::test_fixes(scenario, run.seed, run.explanation.finding.check,
+                                     [&] { return stop.load(); });
+    }
+    replay::advise(scenario, run.fixes, run);
+  }
+
+  if (!result.met && result.replay.empty() && result.violations.empty() &&
+      result.out_of_budget == 0 && !stop) {
+    const std::uint64_t seed = tally.first_vacuous_seed.value_or(plan.first_seed);
+    result.replay = plan.rerun_command(seed) + " --trace";
+    if (!result.unmet_requirement.empty()) {
+      result.missed_because = first_setback(record(seed).history);
+    }
+  }
+
+  // A safe scenario gets a page too, unless its runs are too long to draw.
+  constexpr std::uint64_t kMostEvents = 100'000, kMostGrants = 50;
+  const bool is_safe = result.met && result.violations.empty() && result.checked > 0 &&
+                       result.kernel_events / result.runs <= kMostEvents &&
+                       result.grants / result.runs <= kMostGrants;
+  if ((plan.trace || is_safe) && !stop) {
+    const auto known =
+        std::ranges::find(result.violations, plan.first_seed, &report::ViolationRun::seed);
+    result.traces = {as_trace(known == result.violations.end() ? record(plan.first_seed) : *known)};
+  }
+
+  result.seconds = tally.seconds + engine::seconds_since(start);
+  return result;
+}
+
+report::ViolationRun as_trace(report::ViolationRun run) {
+  run.is_trace = true;
+  run.reproduce += " --trace";
+  if (run.explanation.sentence.empty()) {
+    run.explanation = report::explain(run.history, run.check_result);
+  }
+  return run;
+}
+
+report::ScenarioResult conclude_with_controls(const model::Scenario& scenario, history::World world,
+                                              const RunPlan& plan, engine::Tally tally,
+                                              const std::atomic<bool>& stop) {
+  bool is_complete = tally.totals.runs >= plan.seeds;
+  const bool runs_controls = is_complete && plan.check_controls &&
+                             !scenario.negative_controls.empty() &&
+                             engine::judge_scenario(scenario, world, tally).empty();
+  if (runs_controls) {
+    is_complete = util::run_unless([&] { return stop.load(); },
+                                   [&] { tally.uncaught_control = uncaught_control(scenario); });
+  }
+
+  report::ScenarioResult result = conclude(scenario, world, plan.first_seed, tally);
+  if (result.is_unused_too_long) result.replay = plan.rerun_command(tally.unused_seed) + " --trace";
+  if (!is_complete) mark_interrupted(result);
+  for (const model::NegativeControl& control : scenario.negative_controls) {
+    if (!runs_controls || !result.met || control.set.empty()) continue;
+    result.verdict_text +=
+        "; the control \"" + control.name + "\" violates " + report::listed(control.violates);
+  }
+  return result;
+}
+
+std::vector<report::ViolationRun> witness_runs(
+    const report::ScenarioResult& result,
+    const std::function<report::ViolationRun(std::uint64_t seed)>& record,
+    const std::function<report::RedundantFaults(const report::ViolationRun&, Check)>& redundant) {
+  std::vector<report::ViolationRun> runs;
+  for (const Example& example : examples(result)) {
+    const auto shows_it = [&](const auto& run) { return covers(run, example); };
+    if (std::ranges::any_of(runs, shows_it) || runs.size() == kMaxWitnessRuns) continue;
+
+    report::ViolationRun run = record(example.seed);
+    if (redundant) run.redundant_faults = redundant(run, example.focus);
+    run.explanation =
+        report::explain(run.history, run.check_result, example.focus, run.redundant_faults);
+    runs.push_back(std::move(run));
+  }
+  return runs;
+}
+
+}  // namespace holdfast::run

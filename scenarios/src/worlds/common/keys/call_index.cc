@@ -1,0 +1,117 @@
+#include "scenarios/src/worlds/common/keys/call_index.h"
+
+#include <algorithm>
+#include <tuple>
+
+namespace holdfast::worlds {
+
+using history::ActorId;
+using history::Call;
+using history::Event;
+using history::Kind;
+using history::Nanos;
+using history::ResourceId;
+
+CallIndex::CallIndex(const history::History& history)
+    : setup_(history.setup), uses_(history.tokens.size()) {
+  for (const Event& event : history.events) {
+    if (event.is(Kind::acquire_called, Kind::acquire_returned, Kind::held_called,
+                 Kind::held_returned, Kind::release_called, Kind::release_returned)) {
+      add(event);
+    }
+    if (!event.is(Kind::attempt_sent, Kind::renewal_sent, Kind::acquire_returned)) continue;
+    if (event.token == 0) continue;
+
+    TokenUse& use = uses_[event.token];
+    if (!use.reported) use = {event.actor, event.resource, true};
+    if (use.client != event.actor) use.client = 0;
+    if (use.lock != event.resource) use.lock = 0;
+  }
+}
+
+// Starts the phase that follows the call or return.
+void CallIndex::add(const Event& event) {
+  std::vector<Phase>& phases = phases_[{event.actor, event.resource}];
+  const Call current = phases.empty() ? Call::background : phases.back().call;
+  Call next = Call::background;
+
+  if (event.is(Kind::acquire_called)) {
+    acquires_[{setup_.process_of(event.actor), event.at}] = event.resource;
+    next = Call::acquire;
+  } else if (event.is(Kind::acquire_returned) && event.acquired()) {
+    if (current == Call::acquire) phases.back().succeeded = event.at;
+    next = Call::lease;
+  } else if (event.is(Kind::held_called, Kind::held_returned)) {
+    if (current != Call::lease && current != Call::nested) return;
+    next = event.is(Kind::held_called) ? Call::nested : Call::lease;
+  } else if (event.is(Kind::release_called)) {
+    next = Call::release;
+  }
+  const bool was_cancelled = event.is(Kind::acquire_returned) &&
+                             event.acquire_outcome() == history::AcquireOutcome::cancelled;
+  phases.push_back({event.at, event.grant, next, was_cancelled});
+}
+
+CallIndex::Phase CallIndex::phase(ActorId client, ResourceId lock, Nanos at) const {
+  const auto found = phases_.find({client, lock});
+  if (found == phases_.end()) return {};
+  const auto next = std::ranges::upper_bound(found->second, at, {}, &Phase::from);
+  return next == found->second.begin() ? Phase() : next[-1];
+}
+
+ResourceId CallIndex::latest_lock(ActorId process, Nanos at) const {
+  auto found = acquires_.upper_bound({process, at});
+  if (found == acquires_.begin()) return 0;
+  --found;
+  return found->first.first == process ? found->second : ResourceId{0};
+}
+
+CallIndex::Guess CallIndex::sender(const Event& command, Call likely) const {
+  const ActorId process = setup_.process_of(command.actor);
+  if (setup_.callers.empty()) return {process};
+  const ActorId user = use_of(command.token).client;
+  if (user != 0 && setup_.process_of(user) == process) return {user};
+
+  const auto rank = [&](ActorId client) {
+    const Phase now = phase(client, command.resource, command.sent_at());
+    // If an acquire returned before the command ran, the command cannot be why it succeeded.
+    const Nanos succeeded = now.succeeded >= command.at ? now.succeeded : INT64_MAX;
+    return std::tuple(now.call == likely, -succeeded, now.call != Call::background, now.from);
+  };
+  Guess guess{process};
+  for (const history::Caller& caller : setup_.callers) {
+    if (caller.process != process) continue;
+    const auto best = rank(guess.client), other = rank(caller.client);
+    guess.is_ambiguous = guess.is_ambiguous || (std::get<0>(best) && std::get<0>(other));
+    if (other > best) guess.client = caller.client;
+  }
+
+  // A cancelled acquire may go on sending commands, which look like those of the other waiters.
+  const Phase chosen = phase(guess.client, command.resource, command.sent_at());
+  const auto was_cancelled_meanwhile = [&](ActorId client) {
+    const Phase now = phase(client, command.resource, command.sent_at());
+    return setup_.process_of(client) == process && now.follows_cancel && now.from >= chosen.from;
+  };
+  if (likely == Call::acquire && chosen.call == likely) {
+    guess.is_ambiguous |=
+        was_cancelled_meanwhile(process) ||
+        std::ranges::any_of(setup_.callers, was_cancelled_meanwhile, &history::Caller::client);
+  }
+  return guess;
+}
+
+bool CallIndex::may_be_from_cancelled_acquire(const Event& command) const {
+  return std::ranges::any_of(setup_.clients, [&](ActorId client) {
+    return setup_.process_of(client) == setup_.process_of(command.actor) &&
+           phase(client, command.resource, command.sent_at()).follows_cancel;
+  });
+}
+
+void CallIndex::attribute(Event& command, ActorId client) const {
+  const Phase now = phase(client, command.resource, command.sent_at());
+  command.actor = client;
+  command.grant = now.grant;
+  command.set_call(now.call);
+}
+
+}  // namespace holdfast::worlds
