@@ -5,13 +5,13 @@ target_link_libraries(holdfast_history PUBLIC holdfast_assert)
 if(holdfast_is_embedded)  # The simulator needs nothing else.
   return()
 endif()
-file(GLOB check_sources CONFIGURE_DEPENDS check/*.cc check/*/*.cc)
+file(GLOB check_sources CONFIGURE_DEPENDS check/*.cc check/*/*.cc diagnose/*.cc)
 holdfast_library(holdfast_check ${check_sources})
 target_link_libraries(holdfast_check PUBLIC holdfast_history)
 
-# Embed d3 with its licence, and the files of assets/, so that every HTML page is a single file.
+# Embed d3 with its licence, and the files of render/assets/, so that every HTML page is a single file.
 set(HOLDFAST_D3_DIR /usr/share/nodejs CACHE PATH "The folder with d3-zoom and its dependencies")
-file(READ assets/d3-licence.txt licence)
+file(READ render/assets/d3-licence.txt licence)
 set(d3 "/*\n${licence}*/\n")
 foreach(module color dispatch ease interpolate selection timer transition drag zoom)
   set(file ${HOLDFAST_D3_DIR}/d3-${module}/dist/d3-${module}.min.js)
@@ -23,14 +23,14 @@ foreach(module color dispatch ease interpolate selection timer transition drag z
   string(APPEND d3 "${text}\n")
 endforeach()
 set(assets "{\"d3.js\", R\"asset(${d3})asset\"},\n")
-file(GLOB asset_files CONFIGURE_DEPENDS assets/*.html assets/*.css assets/*.js)
+file(GLOB asset_files CONFIGURE_DEPENDS render/assets/*.html render/assets/*.css render/assets/*.js)
 foreach(file ${asset_files})
   cmake_path(GET file FILENAME name)
   file(READ ${file} text)
   string(APPEND assets "{\"${name}\", R\"asset(${text})asset\"},\n")
 endforeach()
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${asset_files})
-configure_file(assets/assets.cc.in assets.cc @ONLY)
+configure_file(render/assets/assets.cc.in assets.cc @ONLY)
 
 # Explanations and output formats.
 find_package(nlohmann_json 3.10 REQUIRED)

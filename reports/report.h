@@ -124,7 +124,7 @@ struct ViolationRun {
   bool is_trace = false;  // The page shows the whole run, which need not have a violation.
   // The cause of the explained violation, and then the run's other bugs and weaknesses. Empty if
   // the history does not come from a scenario.
-  std::vector<LabelledCause> labels = {};
+  std::vector<check::LabelledCause> labels = {};
   // Only simulated drivers have these.
   SourceLocation location = {};
   std::vector<OutputLine> output = {};

@@ -155,7 +155,8 @@ holdfast_library(holdfast_tcp conformance/tcp/tcp_server.cc)
 target_link_libraries(holdfast_tcp PUBLIC holdfast_sim)
 add_executable(holdfast_tcp_server conformance/tcp/main.cc)
 target_link_libraries(holdfast_tcp_server PRIVATE holdfast_warnings holdfast_tcp)
-holdfast_tests(reports unit holdfast_reports)
+holdfast_tests(reports unit holdfast_reports
+  AND reports/check reports/check/* reports/explain reports/history reports/render)
 holdfast_command_test("browser: the HTML pages work in Chromium" long-live
   bash tests/reports/browser/run.sh $<TARGET_FILE:holdfast> ${CMAKE_CURRENT_BINARY_DIR}/browser)
 

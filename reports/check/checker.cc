@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "reports/check/contention.h"
 #include "reports/check/context.h"
+#include "reports/check/index/contention.h"
+#include "reports/check/index/timeline_builder.h"
 #include "reports/check/measure.h"
-#include "reports/check/timeline_builder.h"
 
 namespace holdfast::check {
 

@@ -3,9 +3,9 @@
 #include <tuple>
 #include <utility>
 
-#include "reports/check/contract/applications.h"
 #include "reports/check/contract/leases.h"
-#include "reports/check/contract_input.h"
+#include "reports/check/index/contract_input.h"
+#include "reports/diagnose/application_harm.h"
 
 namespace holdfast::check {
 namespace {

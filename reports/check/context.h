@@ -11,8 +11,8 @@
 #include "reports/check/check_result.h"
 #include "reports/check/contract/conditions.h"
 #include "reports/check/contract/contract.h"
+#include "reports/check/index/timeline.h"
 #include "reports/check/thresholds.h"
-#include "reports/check/timeline.h"
 
 namespace holdfast::check {
 

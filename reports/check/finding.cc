@@ -2,8 +2,8 @@
 
 namespace holdfast::check {
 
-report::Label Finding::label() const {
-  using enum report::Label;
+Label Finding::label() const {
+  using enum Label;
   if (is_design_limit(excuse)) return cause == Cause::none ? design_limit : weakness;
   return harmed != Property::none && excuse == Excuse::none ? bug : weakness;
 }
@@ -30,7 +30,7 @@ std::string Finding::id() const {
   return origin.empty() ? text : text + " (" + origin + (needs_no_fault ? "; no fault)" : ")");
 }
 
-report::LabelledCause Finding::labelled() const {
+LabelledCause Finding::labelled() const {
   const std::string_view usual = is(Cause::none) ? "" : entry().remedy;
   return {label(), title(), std::string(reason()) + (detail.empty() ? "" : " ") + detail,
           std::string(remedy.empty() ? usual : remedy)};
@@ -41,7 +41,7 @@ std::size_t Finding::severity_rank() const {
   if (check == Check::stale_write && is(Excuse::pause)) return 0;
   // Rank a stall that is not a bug last. The finding about the key that caused the stall says more,
   // and the search can follow that one up.
-  if (check == Check::progress && label() == report::Label::weakness) return 1 + kChecks;
+  if (check == Check::progress && label() == Label::weakness) return 1 + kChecks;
   return 1 + static_cast<std::size_t>(check);
 }
 

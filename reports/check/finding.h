@@ -86,9 +86,9 @@ struct Finding : Diagnosis {
   }
 
   // The only place that decides a label. For a lock, no cause can change whether it is a bug.
-  report::Label label() const;
-  bool is_bug() const { return label() == report::Label::bug; }
-  bool is_limit() const { return label() == report::Label::design_limit; }
+  Label label() const;
+  bool is_bug() const { return label() == Label::bug; }
+  bool is_limit() const { return label() == Label::design_limit; }
 
   // Returns the vocabulary entry of the cause, or else of the excuse, the harmed property or the
   // check.
@@ -101,7 +101,7 @@ struct Finding : Diagnosis {
   std::string key() const { return origin.empty() ? slug() : slug() + " " + origin; }
   // Returns the words that accept exactly this finding. See finding_name.h.
   std::string id() const;
-  report::LabelledCause labelled() const;
+  LabelledCause labelled() const;
   // Returns a key that sorts by label, then puts findings with a cause first, and then follows the
   // order of the vocabulary.
   auto order() const {
@@ -117,11 +117,3 @@ struct Finding : Diagnosis {
 };
 
 }  // namespace holdfast::check
-
-namespace holdfast::report {
-using check::Cause;
-using check::Diagnosis;
-using check::Excuse;
-using check::LockCall;
-using check::Property;
-}  // namespace holdfast::report

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace holdfast::report {
+namespace holdfast::check {
 
 // In the order of decreasing severity.
 enum class Label : std::uint8_t {
@@ -25,9 +25,9 @@ struct LabelledCause {
 
   // Returns all of the above, as in "bug (key-without-ttl): A key has no TTL. Use SET NX PX."
   std::string text() const {
-    return std::string(report::name(label)) + " (" + name + "): " + reason +
+    return std::string(check::name(label)) + " (" + name + "): " + reason +
            (remedy.empty() ? "" : " ") + remedy;
   }
 };
 
-}  // namespace holdfast::report
+}  // namespace holdfast::check

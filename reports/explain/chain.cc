@@ -6,7 +6,7 @@
 #include <map>
 #include <tuple>
 
-#include "reports/check/diagnosis/effects.h"
+#include "reports/diagnose/effects.h"
 #include "reports/explain/text.h"
 
 namespace holdfast::report {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "reports/check/diagnosis/record.h"
 #include "reports/check/finding.h"
+#include "reports/diagnose/record.h"
 #include "reports/explain/text.h"
 #include "reports/report.h"
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "reports/check/diagnosis/messages.h"
+#include "reports/diagnose/messages.h"
 #include "reports/explain/chain.h"
 
 namespace holdfast::report {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "reports/check/diagnosis/effects.h"
+#include "reports/diagnose/effects.h"
 
 namespace holdfast::report {
 

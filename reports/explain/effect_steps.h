@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "reports/check/diagnosis/record.h"
+#include "reports/diagnose/record.h"
 #include "reports/explain/chain.h"
 #include "reports/explain/text.h"
 

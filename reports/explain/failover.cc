@@ -7,7 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "reports/check/diagnosis/effects.h"
+#include "reports/diagnose/effects.h"
 #include "reports/explain/text.h"
 
 namespace holdfast::report {

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "reports/check/contract/leases.h"
-#include "reports/check/diagnosis/effects.h"
-#include "reports/check/diagnosis/lost_locks.h"
+#include "reports/diagnose/effects.h"
+#include "reports/diagnose/lost_locks.h"
 #include "reports/explain/effect_steps.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/text.h"

@@ -9,8 +9,8 @@
 #include <set>
 
 #include "reports/check/contract/conditions.h"
-#include "reports/check/contract_input.h"
-#include "reports/check/diagnosis/effects.h"
+#include "reports/check/index/contract_input.h"
+#include "reports/diagnose/effects.h"
 #include "reports/explain/commands.h"
 #include "reports/explain/text.h"
 

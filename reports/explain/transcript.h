@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "reports/check/diagnosis/record.h"
+#include "reports/diagnose/record.h"
 #include "reports/report.h"
 
 namespace holdfast::report {

@@ -90,7 +90,7 @@ Html verdict_badge(const ViolationRun& run) {
 
 Html mistake_items(const ViolationRun& run) {
   if (run.labels.empty() || run.labels.front().label == Label::design_limit) return {};
-  const LabelledCause& cause = run.labels.front();
+  const check::LabelledCause& cause = run.labels.front();
   Html out = html("<dt>{}</dt><dd><b>{}</b>: {}</dd>\n", capitalized(name(cause.label)), cause.name,
                   cause.reason);
   out += location_items(run.location);
@@ -129,10 +129,11 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
   const Html mistake = mistake_items(run);
   Html labels, output;
   for (const OutputLine& line : run.output) output += html("{}\n", output_text(line));
-  for (const LabelledCause& cause : run.labels) {
+  for (const check::LabelledCause& cause : run.labels) {
     if (&cause == run.labels.data() && !mistake.markup.empty()) continue;
-    labels += html("      <p>{}</p>\n",
-                   capitalized(LabelledCause{cause.label, cause.name, cause.reason, ""}.text()));
+    labels +=
+        html("      <p>{}</p>\n",
+             capitalized(check::LabelledCause{cause.label, cause.name, cause.reason, ""}.text()));
   }
   const auto [rerun_label, rerun_note] = rerun_hint(scenario, run);
   const std::string_view subject = run.is_trace ? "trace" : check::name(why.finding.check);

@@ -176,7 +176,7 @@ OrderedJson violation_json(const ViolationRun& run) {
                              {"detail", fix.detail}});
   }
 
-  for (const LabelledCause& cause : run.labels) {
+  for (const check::LabelledCause& cause : run.labels) {
     json["labels"].push_back({{"label", name(cause.label)},
                               {"name", cause.name},
                               {"reason", cause.reason},

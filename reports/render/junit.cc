@@ -50,7 +50,7 @@ std::string details(const ScenarioResult& scenario) {
 
   for (const ViolationRun& run : scenario.violations) {
     text += fmt::format("\n{}: {}\n", run_text(scenario, run), run.explanation.sentence);
-    for (const LabelledCause& cause : run.labels) text += cause.text() + "\n";
+    for (const check::LabelledCause& cause : run.labels) text += cause.text() + "\n";
     for (const Explanation::Also& also : run.explanation.also) {
       text += fmt::format("also {}: {}\n", check::name(also.check), also.sentence);
     }

@@ -60,7 +60,7 @@ std::string render_markdown(const ScenarioResult& scenario, const ViolationRun& 
     out += fmt::format("- {}: {}\n", part.empty() ? "Source" : capitalized(part), code(text));
   }
   if (!why.command.script.empty()) out += "- Script: " + code(why.command.script) + "\n";
-  for (const LabelledCause& cause : run.labels) out += "- Label: " + md(cause.text()) + "\n";
+  for (const check::LabelledCause& cause : run.labels) out += "- Label: " + md(cause.text()) + "\n";
   for (const Explanation::Also& also : why.also) {
     out += fmt::format("- Also {}: {}\n", code(check::name(also.check)), md(also.sentence));
   }

@@ -1,5 +1,5 @@
 // Builds HTML. Text is escaped wherever it becomes Html, so only format strings and the templates
-// in reports/assets can contain markup.
+// in reports/render/assets can contain markup.
 #pragma once
 
 #include <fmt/format.h>
@@ -54,10 +54,11 @@ Html html_row(const auto&... values) {
 // Returns a coloured label. `tone` is "good", "warn", "bad" or "plain".
 Html html_badge(std::string_view tone, std::string_view text);
 
-// Returns a file of reports/assets, which CMake embeds in the program. Throws for an unknown name.
+// Returns a file of reports/render/assets, which CMake embeds in the program. Throws for an unknown
+// name.
 std::string_view asset(std::string_view name);
 
-// Fills in a template of reports/assets. {{x}} inserts the field x, which must exist.
+// Fills in a template of reports/render/assets. {{x}} inserts the field x, which must exist.
 // {{#x}}...{{/x}} is omitted if that field is empty. {{>x}} inserts the asset x.
 using HtmlFields = std::map<std::string_view, Html>;
 Html html_template(std::string_view name, const HtmlFields& fields);

@@ -8,7 +8,7 @@
 #include <map>
 #include <set>
 
-#include "reports/check/diagnosis/effects.h"
+#include "reports/diagnose/effects.h"
 #include "reports/explain/explain.h"
 #include "reports/explain/text.h"
 #include "reports/render/escape.h"
@@ -148,7 +148,7 @@ std::vector<std::string> trigger_clauses(const Record& record, const ViolationRu
 
 std::string trigger_sentence(const Record& record, const ViolationRun& run) {
   if (run.labels.empty()) return "";
-  const auto as_clause = [](const LabelledCause& cause) {
+  const auto as_clause = [](const check::LabelledCause& cause) {
     std::string text = cause.reason;
     if (text.ends_with('.')) text.pop_back();
     if (!text.empty()) {
@@ -157,7 +157,7 @@ std::string trigger_sentence(const Record& record, const ViolationRun& run) {
     return text;
   };
 
-  const LabelledCause& first = run.labels.front();
+  const check::LabelledCause& first = run.labels.front();
   const std::vector<std::string> faults = trigger_clauses(record, run);
   std::string text = faults.empty()
                          ? "It happened"
@@ -173,7 +173,7 @@ std::string trigger_sentence(const Record& record, const ViolationRun& run) {
   if (holder != nullptr && holder->lease > 0 && run.explanation.finding.is_end_of_ttl()) {
     text += fmt::format(" (the TTL is {})", span(holder->lease));
   }
-  for (const LabelledCause& other : run.labels) {
+  for (const check::LabelledCause& other : run.labels) {
     if (&other != &first && other.label == Label::design_limit) {
       text += "; it also happens when " + as_clause(other);
     }
@@ -215,7 +215,7 @@ Story story_of(const ViolationRun& run) {
   if (run.explanation.finding.events.empty()) return {run.explanation.summary.headline};
   const Record record(run.history);
   Story story{harm_sentence(record, run), trigger_sentence(record, run)};
-  for (const LabelledCause& cause : run.labels) {
+  for (const check::LabelledCause& cause : run.labels) {
     if (!cause.remedy.empty()) story.action += (story.action.empty() ? "" : " ") + cause.remedy;
   }
   if (story.action.empty()) {

@@ -78,7 +78,7 @@ std::string failure_rows(const ScenarioResult& scenario, bool is_alone) {
     const ViolationRun& run = scenario.violations.front();
     const Story story = story_of(run);
     out += row("what:", story.harm + " " + story.trigger);
-    for (const LabelledCause& cause : run.labels) {
+    for (const check::LabelledCause& cause : run.labels) {
       out += row("cause:", fmt::format("{} ({}): {}", name(cause.label), cause.name, cause.reason));
     }
     out += row("remedy:", story.action) + row("replay:", run.reproduce);

@@ -88,7 +88,7 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
     head.push_back(painted(line, "1", colour));
   }
   std::string_view heading = "reason";
-  for (const LabelledCause& cause : run.labels) {
+  for (const check::LabelledCause& cause : run.labels) {
     const std::string text =
         fmt::format("{} ({}): {}", name(cause.label), cause.name, cause.reason);
     append_labelled(head, std::exchange(heading, ""), text, columns);
@@ -140,7 +140,7 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   append_output(lines, run);
 
   heading = "remedy";
-  for (const LabelledCause& cause : run.labels) {
+  for (const check::LabelledCause& cause : run.labels) {
     if (!cause.remedy.empty()) {
       append_labelled(lines, std::exchange(heading, ""), cause.remedy, columns);
     }

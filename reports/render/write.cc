@@ -12,12 +12,12 @@
 #include <system_error>
 #include <vector>
 
-#include "reports/output_files.h"
 #include "reports/render/escape.h"
 #include "reports/render/formats.h"
 #include "reports/render/history_json.h"
 #include "reports/render/html.h"
 #include "reports/render/outcome.h"
+#include "reports/render/output_files.h"
 
 namespace holdfast::report {
 namespace {

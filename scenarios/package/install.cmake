@@ -33,7 +33,7 @@ install(FILES ${PROJECT_SOURCE_DIR}/.github/SECURITY.md DESTINATION share/holdfa
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE ${PROJECT_SOURCE_DIR}/README.md DESTINATION share/holdfast)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/holdfast RENAME copyright)
 # These libraries are compiled into the program.
-install(FILES ${PROJECT_SOURCE_DIR}/reports/assets/d3-licence.txt DESTINATION share/doc/holdfast
+install(FILES ${PROJECT_SOURCE_DIR}/reports/render/assets/d3-licence.txt DESTINATION share/doc/holdfast
   RENAME copyright.d3)
 foreach(package liblua5.1-0-dev nlohmann-json3-dev)
   install(FILES /usr/share/doc/${package}/copyright DESTINATION share/doc/holdfast

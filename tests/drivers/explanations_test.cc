@@ -10,7 +10,7 @@
 namespace holdfast::replay {
 namespace {
 
-report::Excuse cause_under(const std::string& fault) {
+check::Excuse cause_under(const std::string& fault) {
   const auto scenario = std::get<model::Scenario>(model::parse_file(
       HOLDFAST_SOURCE_DIR "/scenarios/comparisons/libraries/redlock5-partitioned-holder.json",
       {{"/faults", "[" + fault + "]"}}));
@@ -19,8 +19,8 @@ report::Excuse cause_under(const std::string& fault) {
 }
 
 TEST(LibraryWatchdog, ExpiryIsAttributedToWhatStoppedTheRenewals) {
-  EXPECT_EQ(cause_under(R"({ "partition": ["A", "n1"], "at": "2s" })"), report::Excuse::outage);
-  EXPECT_EQ(cause_under(R"({ "pause": "A", "at": "2s", "for": "15s" })"), report::Excuse::pause);
+  EXPECT_EQ(cause_under(R"({ "partition": ["A", "n1"], "at": "2s" })"), check::Excuse::outage);
+  EXPECT_EQ(cause_under(R"({ "pause": "A", "at": "2s", "for": "15s" })"), check::Excuse::pause);
 }
 
 report::FaultyCommand command_of(const std::string& name, check::Check check) {

@@ -6,8 +6,8 @@
 // exclusive lock, it implies lease-exclusion.
 //
 // Not checked if the run has no validity window with a known end (see lease_exclusion.cc).
-#include "reports/check/backing.h"
 #include "reports/check/context.h"
+#include "reports/check/index/backing.h"
 
 namespace holdfast::check {
 

@@ -8,7 +8,7 @@
 
 #include "reports/check/contract/contract.h"
 #include "reports/check/contract/leases.h"
-#include "reports/check/overlap_index.h"
+#include "reports/check/index/overlap_index.h"
 #include "reports/check/thresholds.h"
 
 namespace holdfast::contract {

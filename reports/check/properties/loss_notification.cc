@@ -21,8 +21,8 @@
 // Not checked if no lease was lost and nobody called held() after a validity window had ended.
 #include <algorithm>
 
-#include "reports/check/backing.h"
 #include "reports/check/context.h"
+#include "reports/check/index/backing.h"
 
 namespace holdfast::check {
 namespace {

@@ -12,9 +12,9 @@
 // only while more clients want it than it has permits.
 #include <algorithm>
 
-#include "reports/check/contention.h"
 #include "reports/check/context.h"
 #include "reports/check/exclusion.h"
+#include "reports/check/index/contention.h"
 
 namespace holdfast::check {
 namespace {

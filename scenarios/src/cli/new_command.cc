@@ -11,7 +11,7 @@
 #include <regex>
 #include <stdexcept>
 
-#include "reports/output_files.h"
+#include "reports/render/output_files.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/files/file_text.h"

@@ -10,7 +10,7 @@
 #include <filesystem>
 #include <vector>
 
-#include "reports/output_files.h"
+#include "reports/render/output_files.h"
 #include "reports/render/write.h"
 #include "scenarios/src/cli/output_copy.h"
 

@@ -6,7 +6,7 @@
 #include <fstream>
 #include <system_error>
 
-#include "reports/output_files.h"
+#include "reports/render/output_files.h"
 #include "scenarios/src/model/files/trust.h"
 
 namespace holdfast::cli {

@@ -7,7 +7,7 @@
 #include <sstream>
 #include <thread>
 
-#include "reports/output_files.h"
+#include "reports/render/output_files.h"
 #include "scenarios/src/model/files/trust.h"
 #include "scenarios/src/model/json/overrides.h"
 #include "scenarios/src/model/text/duration.h"

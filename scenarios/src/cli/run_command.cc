@@ -6,10 +6,10 @@
 
 #include <holdfast/version.h>
 
-#include "reports/output_files.h"
 #include "reports/render/escape.h"
 #include "reports/render/formats.h"
 #include "reports/render/outcome.h"
+#include "reports/render/output_files.h"
 #include "reports/render/write.h"
 #include "scenarios/src/cli/command_line.h"
 #include "scenarios/src/cli/output_copy.h"

@@ -10,7 +10,7 @@
 
 #include <holdfast/version.h>
 
-#include "reports/output_files.h"
+#include "reports/render/output_files.h"
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/model/text/duration.h"
 

@@ -5,8 +5,8 @@
 #include <chrono>
 #include <filesystem>
 
-#include "reports/output_files.h"
 #include "reports/render/escape.h"
+#include "reports/render/output_files.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"

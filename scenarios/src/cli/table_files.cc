@@ -4,8 +4,8 @@
 
 #include <filesystem>
 
-#include "reports/output_files.h"
 #include "reports/render/escape.h"
+#include "reports/render/output_files.h"
 #include "scenarios/src/cli/command_line.h"
 #include "scenarios/src/model/files/catalogue_files.h"
 #include "scenarios/src/model/files/file_text.h"

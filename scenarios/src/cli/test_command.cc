@@ -11,7 +11,7 @@
 #include <ranges>
 #include <set>
 
-#include "reports/output_files.h"
+#include "reports/render/output_files.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/cli/confirm_live.h"
 #include "scenarios/src/cli/output_copy.h"

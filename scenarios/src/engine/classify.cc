@@ -7,16 +7,16 @@
 #include <sstream>
 #include <tuple>
 
-#include "reports/check/contract/applications.h"
-#include "reports/check/diagnosis/diagnose.h"
+#include "reports/diagnose/application_harm.h"
+#include "reports/diagnose/diagnose.h"
 #include "scenarios/src/model/fault_kinds.h"
 
 namespace holdfast::engine {
 namespace {
 
+using check::Cause;
 using check::Check;
 using check::Finding;
-using report::Cause;
 
 // Returns the first words of an uncaught error. Omits the words with digits, which vary between
 // runs, and the text of an injected error reply.
@@ -67,7 +67,7 @@ std::string fault_words(const model::Scenario& scenario, const report::Record& r
 
 Finding with_suffix(const model::Scenario& scenario, const report::Record& record, Finding finding,
                     const report::RedundantFaults& redundant) {
-  if (finding.check == Check::library_crash && !finding.is(report::Excuse::wall_clock)) {
+  if (finding.check == Check::library_crash && !finding.is(check::Excuse::wall_clock)) {
     // A thread without a handler ends with whichever error comes first, which is all one mistake.
     const bool is_of_thread = record.event(finding.events.back()).is(history::Kind::thread_failed);
     finding.suffix = is_of_thread ? "-in-thread" : error_words(scenario, record.history, finding);

@@ -1,5 +1,5 @@
 // Lists the distinct problems of a run, each with its label: bug, weakness or design limit.
-// reports/check/diagnosis/ finds the cause of each single finding.
+// reports/diagnose/ finds the cause of each single finding.
 #pragma once
 
 #include <cstddef>
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "reports/check/diagnosis/record.h"
+#include "reports/diagnose/record.h"
 #include "reports/report.h"
 #include "scenarios/src/model/model.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"

@@ -5,8 +5,8 @@
 #include <set>
 #include <utility>
 
-#include "reports/check/diagnosis/messages.h"
 #include "reports/check/thresholds.h"
+#include "reports/diagnose/messages.h"
 #include "reports/render/escape.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/clients/external/capabilities.h"

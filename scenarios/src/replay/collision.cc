@@ -10,7 +10,7 @@
 #include <set>
 #include <sstream>
 
-#include "reports/check/contract/applications.h"
+#include "reports/diagnose/application_harm.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/clients/external/description.h"
@@ -179,8 +179,8 @@ void show_collision(const model::Scenario& scenario, report::ViolationRun& run) 
       }
 
       step.is_faulty =
-          call == misuse.culprit && !run.explanation.finding.is(report::Cause::breaks_after);
-      if (call->thread != 0 && (step.is_faulty || run.labels.front().label == report::Label::bug)) {
+          call == misuse.culprit && !run.explanation.finding.is(check::Cause::breaks_after);
+      if (call->thread != 0 && (step.is_faulty || run.labels.front().label == check::Label::bug)) {
         const report::SourceLocation place =
             locate_call(spared_at(scenario, run, *call), run.seed, *call);
         if (!place.stack.empty()) {

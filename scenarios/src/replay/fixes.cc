@@ -12,8 +12,8 @@
 #include <set>
 #include <utility>
 
-#include "reports/check/diagnosis/diagnose.h"
-#include "reports/check/diagnosis/record.h"
+#include "reports/diagnose/diagnose.h"
+#include "reports/diagnose/record.h"
 #include "reports/explain/explain.h"
 #include "reports/render/outcome.h"
 #include "reports/text/plain_text.h"
@@ -305,8 +305,8 @@ void add_fix(const Scenario& scenario, const Remedy& remedy, std::vector<Fix>& f
 }
 
 // Returns the name of the fix that the design limit's own remedy recommends, or "".
-std::string_view usual_fix(report::Excuse limit) {
-  using enum report::Excuse;
+std::string_view usual_fix(check::Excuse limit) {
+  using enum check::Excuse;
   if (limit == long_work) return "watchdog";
   if (limit == failover) return "WAIT";
   if (limit == restart) return "AOF always";
@@ -328,11 +328,11 @@ std::string advice_for_moved_name(const history::History& history, const check::
     if (e.is(Kind::node_crashed, Kind::node_demoted)) masters.erase(e.node);
   }
 
-  if (has_moved && finding.is(report::Excuse::unreachable) && masters.size() == 1) {
+  if (has_moved && finding.is(check::Excuse::unreachable) && masters.size() == 1) {
     return "The host name had moved to a new master. Make sure that the client reconnects, and "
            "looks the name up again, when its server is down or answers READONLY.";
   }
-  if (has_moved && finding.is(report::Excuse::failover) && masters.size() > 1) {
+  if (has_moved && finding.is(check::Excuse::failover) && masters.size() > 1) {
     return "The old master still took writes after the host name had moved. Stop or demote it "
            "before "
            "the name moves, and make the resource check fencing tokens.";
@@ -490,7 +490,7 @@ class FixTrial {
     return {fix.name, fix.change, outcome, detail, fix.scope, warns, fix.advice, fix.price};
   }
 
-  bool follows(report::Excuse limit) const { return diagnosis_.is(limit); }
+  bool follows(check::Excuse limit) const { return diagnosis_.is(limit); }
 
  private:
   // kMinViolations means five failing seeds besides the first. A useless change then hides all five
@@ -590,7 +590,7 @@ class FixTrial {
     const Scenario& fixed = fix.scenario;
     // A fault that loses the lock's key can also lose the counter of the fencing tokens. Replays
     // may not show that, because they start with a fresh counter.
-    using enum report::Excuse;
+    using enum check::Excuse;
     const bool loses_counter = diagnosis_.is(restart, eviction) ||
                                (diagnosis_.is(failover) && fixed.lock.options.replicas == 0);
     if (loses_counter && adds_fencing(fixed)) {
@@ -766,9 +766,9 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
   FixTrial trial(scenario, seed, check);
   std::vector<report::TestedFix> results;
   std::vector<Fix> fixes = applicable_fixes(scenario);
-  const bool may_notice_loss = trial.follows(report::Excuse::outage) ||
-                               trial.follows(report::Excuse::long_work) ||
-                               trial.follows(report::Excuse::watchdog_gives_up);
+  const bool may_notice_loss = trial.follows(check::Excuse::outage) ||
+                               trial.follows(check::Excuse::long_work) ||
+                               trial.follows(check::Excuse::watchdog_gives_up);
   if (may_notice_loss) add_fix(scenario, kStopOnLoss, fixes);
   while (results.size() < fixes.size()) {
     const auto test = [&] { results.push_back(trial.test(std::move(fixes[results.size()]))); };
@@ -777,8 +777,8 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
     const report::TestedFix& last = results.back();
     const bool is_not_enough =
         last.outcome == FixOutcome::still_violated || last.outcome == FixOutcome::moves_window;
-    if (trial.follows(report::Excuse::failover) &&
-        last.name == usual_fix(report::Excuse::failover) && is_not_enough) {
+    if (trial.follows(check::Excuse::failover) && last.name == usual_fix(check::Excuse::failover) &&
+        is_not_enough) {
       for (const Remedy& pair : kFailoverPairs) add_fix(scenario, pair, fixes);
     }
   }
@@ -788,9 +788,9 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
 void advise(const Scenario& scenario, const std::vector<report::TestedFix>& fixes,
             report::ViolationRun& run) {
   const check::Finding& finding = run.explanation.finding;
-  if (run.labels.empty() || !finding.is_limit() || finding.cause != report::Cause::none) return;
+  if (run.labels.empty() || !finding.is_limit() || finding.cause != check::Cause::none) return;
   std::string& remedy = run.labels.front().remedy;
-  if (finding.is(report::Excuse::server_clock) &&
+  if (finding.is(check::Excuse::server_clock) &&
       std::ranges::count(run.history.events, Kind::clock_stepped, &history::Event::kind) == 0) {
     remedy = "Monitor the rate of the servers' clocks, and make the resource check fencing tokens.";
   }
@@ -801,7 +801,7 @@ void advise(const Scenario& scenario, const std::vector<report::TestedFix>& fixe
   const std::string_view usual_name = usual_fix(finding.excuse);
   const auto usual = std::ranges::find(fixes, usual_name, &report::TestedFix::name);
   const bool is_tested = usual != fixes.end();
-  const bool asks_for_fencing = usual_name == usual_fix(report::Excuse::pause);
+  const bool asks_for_fencing = usual_name == usual_fix(check::Excuse::pause);
 
   // Prefer a fix without side effects, then one on the same servers, then one that leaves no harm,
   // and then the smallest.

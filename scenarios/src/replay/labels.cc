@@ -18,7 +18,7 @@ void add_labels(const model::Scenario& scenario, report::ViolationRun& run) {
       engine::with_suffix(scenario, record, run.explanation.finding, run.redundant_faults);
   run.labels = {explained.labelled()};
   for (const Finding& other : classify(scenario, run.history, run.check_result)) {
-    const auto known = std::ranges::find(run.labels, other.title(), &report::LabelledCause::name);
+    const auto known = std::ranges::find(run.labels, other.title(), &check::LabelledCause::name);
     if (known != run.labels.end()) {
       known->label = other.label();  // The same mistake may do harm elsewhere in the run.
     } else if (!other.is_limit() && !(other.is(Cause::breaks_after) && explained.is(other.cause))) {
@@ -29,7 +29,7 @@ void add_labels(const model::Scenario& scenario, report::ViolationRun& run) {
   // Work that outlasts the lease causes two holders without any fault or mistake. Name it as a
   // second cause, because the harm would remain after the first cause is fixed.
   Finding long_work;
-  long_work.excuse = report::Excuse::long_work;
+  long_work.excuse = check::Excuse::long_work;
   const auto overlaps = classify(scenario, run.history, run.check_result, Check::mutual_exclusion);
   const bool is_second_cause = std::ranges::any_of(overlaps, [&](const Finding& one) {
     if (!one.is_overdetermined) return one.is(long_work.excuse);

@@ -167,7 +167,7 @@ report::SourceLocation locate_command(const model::Scenario& scenario,
 void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
   if (run.labels.empty()) return;
   if (scenario.application) {
-    if (run.labels.front().label != report::Label::design_limit) show_collision(scenario, run);
+    if (run.labels.front().label != check::Label::design_limit) show_collision(scenario, run);
     return;
   }
 
@@ -179,7 +179,7 @@ void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
   }
 
   // Each line costs a replay, which only a bug is worth.
-  if (std::ranges::count(run.labels, report::Label::bug, &report::LabelledCause::label) == 0) {
+  if (std::ranges::count(run.labels, check::Label::bug, &check::LabelledCause::label) == 0) {
     return;
   }
   for (report::Transcript::Row& row : run.explanation.transcript.rows) {

@@ -72,7 +72,7 @@ std::string fitting_shape(const model::Scenario& found, const Example& bug) {
   }
   model::Scenario expiring = found;
   expiring.lock.is_left_to_expire = true;
-  if (bug.finding.is(report::Cause::key_left_behind) && !has_any_bug(expiring, bug.seed)) {
+  if (bug.finding.is(check::Cause::key_left_behind) && !has_any_bug(expiring, bug.seed)) {
     return R"(If the key is meant to stay for its TTL, set "left_to_expire": true in "lock".)";
   }
   return "";

@@ -21,7 +21,7 @@ bool has_same_line(const ExplainedExample& one, const ExplainedExample& other) {
   // The causes listed here blame no command: the client mishandles a reply or fails to send one of
   // its commands.
   const auto blames_command = [](const ExplainedExample& example) {
-    using enum report::Cause;
+    using enum check::Cause;
     const check::Finding& found = example.finding;
     return found.cause != none && !example.run.explanation.command.id.empty() &&
            !found.is(unchecked_validity, wrong_deadline, not_renewed, wait_ignored, busy_loop,
@@ -36,7 +36,7 @@ bool has_same_harm(const check::Finding& one, const check::Finding& other) {
     return std::tuple(bug.check, bug.first_actor, bug.overlap.begin / check::kTransit,
                       bug.needs_no_fault);
   };
-  return one.is(report::Cause::none) && other.is(report::Cause::none) && one.needs_no_fault &&
+  return one.is(check::Cause::none) && other.is(check::Cause::none) && one.needs_no_fault &&
          harm_of(one) == harm_of(other);
 }
 
@@ -49,7 +49,7 @@ bool supersedes(const plan::Subject& subject, const SearchResult& result, const 
   // `repeated` is a milder form of `known` if it has the same title, if the subject is an
   // application (which already fails without the other runs' faults), or if it blames a clock jump
   // for a check that the bug breaks anyway.
-  const bool is_of_clock = repeated.is(report::Excuse::wall_clock) && known.check == repeated.check;
+  const bool is_of_clock = repeated.is(check::Excuse::wall_clock) && known.check == repeated.check;
   const bool is_milder_form =
       known.title() == repeated.title() || subject.scenario.application || is_of_clock;
   if (!repeated.is_bug() && is_milder_form) return true;
@@ -63,13 +63,13 @@ bool supersedes(const plan::Subject& subject, const SearchResult& result, const 
   // Harm without a known cause may come from a bug that fails the test anyway. Attribute it to a
   // bug that ranks before it if the search stopped early, or else to any bug with a known cause if
   // the run had no evidence about the Redis keys.
-  if (repeated.cause != report::Cause::none || subject.accepts(known)) return false;
+  if (repeated.cause != check::Cause::none || subject.accepts(known)) return false;
   if ((result.stopped_at_bug || result.is_replay) && repeated.is_bug()) {
     return std::tuple(known.order(), known.check) < std::tuple(repeated.order(), repeated.check);
   }
   const bool needs_keys = repeated.check != check::Check::bounded_calls &&
                           repeated.check != check::Check::library_crash;
-  return needs_keys && known.cause != report::Cause::none && worse.rank.lacks_keys;
+  return needs_keys && known.cause != check::Cause::none && worse.rank.lacks_keys;
 }
 
 }  // namespace

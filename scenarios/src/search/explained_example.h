@@ -30,7 +30,7 @@ struct ExplainedExample : Example {
   // Returns the entries that "accept" needs for this finding and the bugs in `same_line`.
   std::vector<std::string> ids() const;
 
-  report::LabelledCause labelled() const {
+  check::LabelledCause labelled() const {
     return is_explained ? run.labels.at(0) : finding.labelled();
   }
 };

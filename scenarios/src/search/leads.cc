@@ -1,6 +1,6 @@
 #include "scenarios/src/search/leads.h"
 
-#include "reports/check/diagnosis/record.h"
+#include "reports/diagnose/record.h"
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/plan/trial_parts.h"
 
@@ -114,9 +114,9 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
                                            const history::History& history,
                                            const check::Finding& lead,
                                            const plan::FaultFilter& filter) {
-  using enum report::Cause;
-  if (lead.is(report::Excuse::slow_recovery)) return with_patient_waiter(scenario, lead, filter);
-  if (lead.is(report::Excuse::watchdog_gives_up) && lead.first_actor != 0) {
+  using enum check::Cause;
+  if (lead.is(check::Excuse::slow_recovery)) return with_patient_waiter(scenario, lead, filter);
+  if (lead.is(check::Excuse::watchdog_gives_up) && lead.first_actor != 0) {
     return with_longer_hold(scenario, lead);
   }
 

@@ -6,7 +6,7 @@
 #include <array>
 #include <stdexcept>
 
-#include "reports/output_files.h"
+#include "reports/render/output_files.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/files/catalogue_files.h"
 #include "scenarios/src/model/files/checkout.h"

@@ -12,7 +12,7 @@ namespace {
 
 using report::counted;
 
-std::size_t count_labelled(const std::vector<ExplainedExample>& findings, report::Label label) {
+std::size_t count_labelled(const std::vector<ExplainedExample>& findings, check::Label label) {
   return static_cast<std::size_t>(std::ranges::count(
       findings, label, [](const ExplainedExample& example) { return example.finding.label(); }));
 }
@@ -77,7 +77,7 @@ bool Exploration::lacks_limits() const {
 }
 
 std::string Exploration::headline() const {
-  using enum report::Label;
+  using enum check::Label;
   if (!why_untested().empty()) return "Nothing was tested: " + why_untested();
   const std::string found =
       count_findings(count_labelled(findings, bug), count_labelled(findings, weakness),

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "reports/check/diagnosis/diagnose.h"
+#include "reports/diagnose/diagnose.h"
 #include "scenarios/src/engine/classify.h"
 #include "tests/lockcore/random/guarantees.h"
 #include "tests/lockcore/random/retry_progress.h"
@@ -10,12 +10,12 @@
 namespace holdfast::random {
 namespace {
 
+using check::Cause;
 using check::Check;
 using check::Finding;
 using history::Event;
 using history::Kind;
 using history::Nanos;
-using report::Cause;
 
 // Covers two rounds of Sentinel's hello messages and one address lookup by the client.
 constexpr Nanos kSentinelsAgreeAfter = 5'000'000'000;

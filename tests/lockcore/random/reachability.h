@@ -5,7 +5,7 @@
 #include <map>
 #include <vector>
 
-#include "reports/check/timeline.h"
+#include "reports/check/index/timeline.h"
 
 namespace holdfast::check {
 

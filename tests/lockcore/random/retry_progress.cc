@@ -8,7 +8,7 @@
 #include <ranges>
 
 #include "reports/check/context.h"
-#include "reports/check/timeline_builder.h"
+#include "reports/check/index/timeline_builder.h"
 #include "tests/lockcore/random/cleanup_rules.h"
 #include "tests/lockcore/random/reachability.h"
 

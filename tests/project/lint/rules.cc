@@ -207,6 +207,8 @@ Findings layering_violations(const SourceFile& file) {
       {"sim/redis/", std::regex(R"(#include "sim/(os|runtime)/)")},
       {"reports/history/", std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/)))")},
       {"reports/check/", std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/|check/)))")},
+      {"reports/diagnose/",
+       std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/|check/|diagnose/)))")},
       {"sim/", std::regex(R"(#include "(reports/(?!history/)|scenarios|tests)/?)")},
       {"scenarios/", std::regex(R"(#include "tests/)")},
       {"scenarios/src/model/", std::regex(R"(#include "sim/)")},

@@ -16,7 +16,7 @@
 namespace holdfast::replay {
 namespace {
 
-using report::Cause;
+using check::Cause;
 
 class Explanations : public testing::Test {
  protected:

@@ -13,7 +13,7 @@
 namespace holdfast::replay {
 namespace {
 
-using report::Cause;
+using check::Cause;
 
 // A lock with a lease of 2 s. A holds it for `work`, and B waits from 1 s on.
 struct Overlap {
@@ -117,7 +117,7 @@ TEST(Diagnosis, MistakeInAnUnusualCallIsAnotherFinding) {
   deleted.cause = Cause::deleted_by_owner;
   deleted.harmed = check::Property::mutual_exclusion;
   EXPECT_EQ(deleted.slug(), "bug-deleted-by-owner");
-  deleted.call = report::LockCall::renewal;
+  deleted.call = check::LockCall::renewal;
   EXPECT_EQ(deleted.slug(), "bug-deleted-by-owner-in-renewal");
 }
 

@@ -45,7 +45,7 @@ TEST(Shrinker, RemovesWhatTheViolationDoesNotNeed) {
   const Example shrunk = shrink_noisy_trial("bare-del");
   const auto trial = nlohmann::json::parse(shrunk.trial);
   EXPECT_TRUE(shrunk.complete);
-  EXPECT_EQ(shrunk.finding.cause, report::Cause::deleted_by_non_owner);
+  EXPECT_EQ(shrunk.finding.cause, check::Cause::deleted_by_non_owner);
   EXPECT_FALSE(trial["clients"].contains("C"));
   ASSERT_EQ(trial["faults"].size(), 1U) << shrunk.trial;
   EXPECT_TRUE(trial["faults"][0].contains("pause"));

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "reports/check/diagnosis/record.h"
+#include "reports/diagnose/record.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::suite {

@@ -202,7 +202,7 @@ std::string render_annotations(const std::vector<Exploration>& explorations) {
       const report::SourceLocation& location = example.run.location;
       const auto place =
           location.is_users ? location.stack[location.chosen] : report::Frame{one.file, 1, ""};
-      const report::LabelledCause cause = example.labelled();
+      const check::LabelledCause cause = example.labelled();
       text += fmt::format("::error file={},line={},title={}::{}\n", encoded(place.file, "%:,"),
                           place.line, encoded(heading(example), "%:,"),
                           encoded(cause.reason + " " + cause.remedy, "%"));

@@ -14,7 +14,7 @@ namespace {
 // Returns the finding's card, which is open if the finding fails the test. `file` may be empty.
 report::Html finding_card(const ExplainedExample& example, const std::string& file) {
   constexpr std::array kTones = {"bad", "warn", "info"};
-  const report::LabelledCause cause = example.labelled();
+  const check::LabelledCause cause = example.labelled();
   const report::Html mistake = report::mistake_items(example.run);
   return report::html_template(
       "finding.html", {{"fails", example.fails ? "yes" : ""},

@@ -109,7 +109,7 @@ std::string render_live_results(const Table& table, const std::string& of_file) 
 // Returns true for a weakness that most correct locks have. Of 17 published libraries, 14 had the
 // first, and 9 the second. No other weakness was in more than 5.
 bool is_common(const check::Finding& weakness) {
-  return weakness.is(report::Excuse::no_timeout, report::Cause::unchecked_validity);
+  return weakness.is(check::Excuse::no_timeout, check::Cause::unchecked_validity);
 }
 
 // States in one sentence what the search covered, and adds the caveats.
@@ -184,7 +184,7 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
       text += paragraph(fmt::format("Accepted {}: {}", finding.id(), example.accepted));
     } else if (finding.is_limit()) {
       limits.emplace_back(finding.entry().harm);
-    } else if (finding.cause >= report::Cause::breaks_after && example.is_explained) {
+    } else if (finding.cause >= check::Cause::breaks_after && example.is_explained) {
       text += paragraph(fmt::format("Weakness {}: {}. It needs: {}.", finding.title(),
                                     example.run.explanation.summary.headline, needs_text(example)));
     } else if (!is_common(finding)) {
@@ -213,7 +213,7 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
 
 std::string render_finding(const ExplainedExample& example) {
   constexpr std::array kTitles{"BUG", "WEAKNESS", "DESIGN LIMIT"};
-  const report::LabelledCause cause = example.labelled();
+  const check::LabelledCause cause = example.labelled();
   std::string text =
       fmt::format("\n{}: {}\n", kTitles[static_cast<std::size_t>(cause.label)], heading(example));
   text += row("result", example.run.explanation.summary.headline) + row("reason", cause.reason);
@@ -223,7 +223,7 @@ std::string render_finding(const ExplainedExample& example) {
   if (!others.empty()) {
     text += row("", "The same command also shows " + report::listed(others) + ".");
   }
-  if (example.finding.is(report::Cause::none) && example.is_explained && example.finding.is_bug()) {
+  if (example.finding.is(check::Cause::none) && example.is_explained && example.finding.is_bug()) {
     text += row("", "No cause is proven. Compare the run with the lock's code.");
   }
 

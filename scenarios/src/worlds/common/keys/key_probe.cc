@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "reports/check/timeline_builder.h"
+#include "reports/check/index/timeline_builder.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/common/keys/key_resolver.h"

@@ -1,0 +1,121 @@
+#include "reports/diagnose/origin.h"
+
+#include "reports/diagnose/messages.h"
+
+namespace holdfast::report {
+namespace {
+
+// The call in which a bug showed. For two holders, it is the later one's acquire.
+struct HarmedCall {
+  HarmedCall(const Record& of, const check::Finding& bug);
+
+  // Returns true if the call certainly sent no command. The recorded messages may be incomplete, so
+  // this also requires that no server executed a command from the caller's process.
+  bool sent_nothing() const;
+  // Returns true if another caller in the same process may have sent the commands.
+  bool shares_commands() const;
+  // Returns the first failed call of the caller's last hold or, if there was none, of the last hold
+  // in its process. May return null.
+  const Event* earlier_failure() const;
+  // Returns the part of Finding::origin that follows the call's name, such as " DEL", or "" if it
+  // is unknown.
+  std::string origin() const;
+
+  const Record& record;
+  const Grant* grant;  // Null if the bug is about no acquire, like a crash before the first.
+  LockCall kind;
+  check::Interval time;
+  std::vector<const history::Message*> sent;  // By the caller's process.
+};
+
+// Returns true if the event ends a call with a failure. An acquire that merely finds the lock taken
+// does not count as a failure.
+bool is_failed_call(const Event& event) {
+  if (event.is(Kind::acquire_returned)) return !event.acquired() && event.note != 0;
+  if (event.is(Kind::release_returned)) {
+    return event.release_outcome() != history::ReleaseOutcome::released;
+  }
+  return event.is(Kind::renewal_failed) ||
+         (event.is(Kind::held_returned) && event.reentry_failed());
+}
+
+HarmedCall::HarmedCall(const Record& of, const check::Finding& bug)
+    : record(of), grant(of.grant(bug.first_grant)), kind(bug.harmed_call), time(bug.first) {
+  const Grant* const other = record.grant(bug.second_grant);
+  if (bug.harmed == Property::mutual_exclusion || bug.harmed == Property::token_order ||
+      bug.harmed == Property::validity) {
+    if (other != nullptr && grant->returned.before(other->returned)) grant = other;
+    kind = LockCall::acquire;
+    time = {grant->called.at, grant->returned.at};
+  }
+  // What a stalled call sends when it finally goes on does not matter.
+  if (time.begin < bug.overlap.end) time.end = std::min(time.end, bug.overlap.end);
+  if (grant != nullptr && kind != LockCall::hold) {
+    sent = commands_during(record, grant->actor, time);
+  }
+}
+
+bool HarmedCall::sent_nothing() const {
+  const history::History& history = record.history;
+  const bool has_messages = history.setup.world == history::World::sim && !history.messages.empty();
+  return has_messages && grant != nullptr && kind != LockCall::hold && sent.empty() &&
+         std::ranges::none_of(history.events, [&](const Event& event) {
+           return event.is_command() && event.actor != 0 &&
+                  record.same_process(event.actor, grant->actor) && event.sent_at() >= time.begin &&
+                  event.sent_at() < time.end;
+         });
+}
+
+bool HarmedCall::shares_commands() const {
+  return std::ranges::any_of(record.all_grants(), [&](const Grant& other) {
+    return other.actor != grant->actor && record.same_process(other.actor, grant->actor) &&
+           other.called.at <= time.end && other.time_of(other.finished(), record.end) >= time.begin;
+  });
+}
+
+const Event* HarmedCall::earlier_failure() const {
+  const Grant *own = nullptr, *of_process = nullptr;
+  for (const check::GrantIndex index : record.of_lock[grant->lock].acquired) {
+    const Grant& hold = record.grants[index];
+    if (&hold == grant || hold.returned.at > time.end) break;
+    if (hold.actor == grant->actor) own = &hold;
+    if (record.same_process(hold.actor, grant->actor)) of_process = &hold;
+  }
+  for (const Grant* const hold : {own, of_process}) {
+    for (const Event& event : record.history.events) {
+      if (hold == nullptr || event.at > time.end) break;
+      if (event.grant == hold->id && is_failed_call(event)) return &event;
+    }
+  }
+  return nullptr;
+}
+
+std::string HarmedCall::origin() const {
+  if (!sent_nothing()) {
+    return sent.empty() || shares_commands() ? "" : " " + name_of(*sent.back());
+  }
+  const Event* const failure = earlier_failure();
+  if (failure == nullptr) return " without a command";
+  return failure->is(Kind::release_returned) ? " after failed release" : " after failed renewal";
+}
+
+}  // namespace
+
+void identify(const Record& record, check::Finding& bug) {
+  bug.needs_no_fault = std::ranges::none_of(record.history.events, [&](const Event& event) {
+    return (event.is(Kind::fault_fired) || event.changes_clock()) && event.at <= bug.harmed_at();
+  });
+
+  if (bug.cause == Cause::none) {
+    const HarmedCall call(record, bug);
+    bug.origin = std::string(name(call.kind)) + call.origin();
+    return;
+  }
+  // Name no command for a shared token, because every command that compares the token would show
+  // the same mistake.
+  const history::Message* const command =
+      bug.is(Cause::shared_token) ? nullptr : command_behind(record, bug.event);
+  bug.origin = std::string(name(bug.call)) + (command == nullptr ? "" : " " + name_of(*command));
+}
+
+}  // namespace holdfast::report
