@@ -10,9 +10,9 @@ file(GLOB sources CONFIGURE_DEPENDS src/blocking/*.cc src/lock/*.cc src/metrics/
 holdfast_library(holdfast_lockcore ${sources})
 add_library(holdfast::lockcore ALIAS holdfast_lockcore)
 holdfast_precompile(holdfast_lockcore)
-holdfast_public_headers(holdfast_lockcore acquire_all.h env.h histogram.h holder.h lock.h metrics.h observer.h
+holdfast_public_headers(holdfast_lockcore acquire_all.h env.h histogram.h holder.h lock_client.h metrics.h observer.h
   redis_client.h reentrant_lock.h scope.h server_load.h task.h time.h version.h
-  blocking_lock.h client.h client_options.h credentials.h lock_error.h tls_options.h
+  lock.h client.h client_options.h credentials.h lock_error.h tls_options.h
   detail/assert.h detail/frame_pool.h)
 
 if(HOLDFAST_HIREDIS)

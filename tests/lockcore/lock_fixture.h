@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "lockcore/src/redis/scripts.h"
 #include "sim/redis/server_observer.h"

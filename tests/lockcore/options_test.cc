@@ -3,7 +3,7 @@
 #include <functional>
 #include <string>
 
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "lockcore/src/lock/resolved_options.h"
 

@@ -2,7 +2,7 @@
 // [settle]
 #include <gtest/gtest.h>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "sim/fake_redis.h"
 

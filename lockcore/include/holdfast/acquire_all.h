@@ -1,9 +1,8 @@
 // Acquires several locks, either all of them or none.
 //
-//   std::vector<std::string> keys = {"stock/7", "stock/3"};  // Named for GCC 12; see lock.h.
-//   AcquireAllResult result = co_await acquire_all(client, keys, options, std::stop_token());
-//   if (!result.leases) co_return;  // result.text has the reason.
-//   work();
+//   std::vector<std::string> keys = {"stock/7", "stock/3"};  // Named for GCC 12; see
+//   lock_client.h. AcquireAllResult result = co_await acquire_all(client, keys, options,
+//   std::stop_token()); if (!result.leases) co_return;  // result.text has the reason. work();
 //   ReleaseOutcome outcome = co_await result.leases->release();
 #pragma once
 
@@ -12,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 namespace holdfast {
 

@@ -1,7 +1,7 @@
 // Client is the entry point of the blocking API. It owns the connections to the Redis nodes.
 //
 //   holdfast::Client client({.nodes = {"10.0.0.1:6379"}});
-//   holdfast::Lock lock(client, "stock/42");  // See <holdfast/blocking_lock.h>.
+//   holdfast::Lock lock(client, "stock/42");  // See <holdfast/lock.h>.
 //   const std::scoped_lock guard(lock);
 //
 // Create one Client per process and set of nodes, and share it between threads. Calling threads

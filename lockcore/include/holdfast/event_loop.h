@@ -1,5 +1,5 @@
 // EventLoop is the production implementation of Env, built on epoll and hiredis. It runs the
-// coroutine API (LockClient in <holdfast/lock.h>).
+// coroutine API (LockClient in <holdfast/lock_client.h>).
 //
 //   holdfast::EventLoop loop;
 //   loop.add_endpoint({"n1", "127.0.0.1", 6379});

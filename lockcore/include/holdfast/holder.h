@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 namespace holdfast {
 

@@ -1,194 +1,231 @@
-// The coroutine API for a lock on one Redis instance or on several independent ones (Redlock).
+// Lock is a distributed lock in Redis with the interface of std::timed_mutex.
 //
-//   LockClient client(env, {{"n1"}}, observer);
-//   AcquireResult result = co_await client.acquire("jobs/42", options, std::stop_token());
-//   if (!result.lease) co_return;  // result.text has the reason.
-//   work();
-//   ReleaseOutcome outcome = co_await result.lease->release();
+//   holdfast::Lock lock(client, "stock/42");
+//   {
+//     const std::scoped_lock guard(lock);  // Blocks. Throws LockError if Redis stays down.
+//     ...
+//   }
+//   std::unique_lock guard(lock, 2s);      // Calls try_lock_for().
+//   if (!guard) report(lock.last_outcome());
 //
-// An exception that escapes from a Task terminates the process. GCC 12 silently miscompiles some
-// uses of co_await. Pass named variables instead of braced lists or lambdas to an awaited call, and
-// do not put co_await inside ?: or a braced list.
+// Unlike a mutex, the lock is a lease. It is valid for at most LockOptions::ttl after the last
+// confirmed renewal. The client renews it in the background. If renewal fails, the lock is lost
+// even though the thread is still in its critical section. Call held() to detect a loss early. To
+// be safe against process pauses too, make the protected resource check fencing_token().
+//
+// Thread safety: threads may share a Lock. They exclude each other as with a mutex and acquire it
+// in FIFO order. Any thread may call held(), valid_for(), fencing_token() and lost(), which
+// describe the current owner's lease.
+//
+// Misuse never takes the lock away from its owner:
+// - If the calling thread already holds the key through any Lock of the same Client, lock() throws
+//   resource_deadlock_would_occur and try_lock*() fail with `taken`. See recursive().
+// - If another thread is the owner, unlock(), release() and extend() throw operation_not_permitted.
+//   In the destructor of a std::unique_lock, that ends the process. To pass a held lock to another
+//   thread, use LockGuard.
+// - std::lock() and std::scoped_lock never return if given two Locks for the same key.
 #pragma once
 
-#include <cstddef>
+#include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
-#include <optional>
+#include <mutex>
 #include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include <holdfast/env.h>
+#include <holdfast/client.h>
+#include <holdfast/lock_client.h>
 #include <holdfast/observer.h>
-#include <holdfast/redis_client.h>
-#include <holdfast/task.h>
 #include <holdfast/time.h>
 
 namespace holdfast {
 
-// How a waiting acquire learns that the lock is free.
-enum class Wake : std::uint8_t {
-  // Retry every `retry` interval. A client that reacquires immediately after each release can
-  // starve a polling waiter.
-  poll,
-  // Also wait in a queue in Redis. Each release wakes the first client in it through pub/sub, so
-  // clients get the lock in FIFO order, and so do the waiters that share a client and options.
-  //
-  // A waiter also retries when the key expires. It still polls, but less often the further back it
-  // is. A lost message or a paused waiter delays the others by about one `retry` interval.
-  //
-  // A client that has woken a waiter leaves the lock to it for retry/10 (at most 100 ms). An
-  // acquire without `wait` is delayed by at most request_timeout/2.
-  publish,
-};
+namespace detail {
+struct LockState;
+}
 
-struct LockOptions {
-  Duration ttl = std::chrono::seconds(30);  // Lease length, from 10 ms to 365 days.
-  bool watchdog = true;                     // Renew the lease every ttl/3 and after each reconnect.
-  Duration wait = Duration::zero();         // How long to keep retrying. Zero means one attempt.
-  // Stop waiting early once attempts have failed for this long for any reason other than `taken`,
-  // such as timeouts or error replies. By default there is no limit.
-  std::optional<Duration> unavailable_timeout = {};
-  Duration retry = std::chrono::milliseconds(200);  // Mean retry interval, at least 1 ms.
-  double retry_jitter = 0.5;  // Each interval is random within retry * (1 +/- retry_jitter).
-  Wake wake = Wake::publish;  // Also determines whether this lock's releases are published.
-  // How long to wait for one node's reply. This includes the time to connect. The default is
-  // ttl/5, within 5 ms to 2 s. With Redlock, it is ttl/20, within 5 ms to 250 ms.
-  std::optional<Duration> request_timeout = {};
-  // The clock drift allowance, ttl * drift_ppm / 1e6 + drift_fixed, is subtracted from each lease.
-  std::int64_t drift_ppm = 10'000;
-  Duration drift_fixed = std::chrono::milliseconds(2);
-  // An attempt fails unless more validity than this remains. Default: twice the drift allowance.
-  std::optional<Duration> min_validity = {};
-  // Number of replicas that must acknowledge the lock (WAIT). Single instance only. If positive,
-  // each held lock uses a connection of its own.
-  int replicas = 0;
-  bool confirm_renewals = true;  // Also WAIT after each renewal.
-  bool fencing = false;          // Generate a fencing token. See Lease::fencing_token().
-  // Never issue a token below the server's TIME in microseconds, so that tokens keep rising after
-  // Redis has lost the counter. If false, the tokens of a new counter start at 1.
-  bool fencing_clock = true;
-  // Restore the key on nodes that lost it, provided that a quorum has held it continuously.
-  // Requires several nodes, and defaults to true for them.
-  std::optional<bool> repair = {};
-  // Whether the nodes keep their keys across restarts. If false, a node cannot grant a lock until
-  // it has been up for longest_ttl (Redlock's "delayed restart"), and it must allow INFO. Defaults
-  // to true for a single instance and to false for several nodes.
-  std::optional<bool> durable_nodes = {};
-  // The longest ttl that any process uses on these nodes. Defaults to the longest that this client
-  // has used. If it is too short, a restarted node can grant a lock that is still held.
-  std::optional<Duration> longest_ttl = {};
-  std::optional<Duration> max_hold = {};  // Stop renewing and report a loss after this long.
-  Duration min_hold = Duration::zero();   // Delay a release until the lock was held this long.
-  // How long releases are retried in the background, after a failed attempt or after release() has
-  // returned. Defaults to the ttl, after which the key has expired.
-  std::optional<Duration> cleanup_budget = {};
-
-  friend bool operator==(const LockOptions&, const LockOptions&) = default;
-};
-
-// Redis accepts keys of up to 512 MB, but a lock name longer than this is probably a bug.
-inline constexpr std::size_t kMaxKeyBytes = 65'535;
-
-// Checks `key` and `options` for a lock on `nodes` nodes. Returns an error message, or "" if valid.
-std::string validate_options(std::string_view key, const LockOptions& options, std::size_t nodes);
-
-class Lease {
+class Lock {
  public:
-  virtual ~Lease() = default;
-  // Returns true while the lease is valid by the local clock. Performs no I/O. Once it has returned
-  // false, it never returns true again.
-  virtual bool held() = 0;
-  virtual Instant valid_until() const = 0;  // Renewals move this, until it has passed.
-  // Returns a number that increases with every grant of this key, or 0 without
-  // LockOptions::fencing. The protected resource must reject reads and writes whose token is lower
-  // than one it has seen. A token needs 64 bits, and is below 2^53.
+  // Creates an unlocked Lock without contacting Redis. Throws LockError (invalid) if the key is
+  // empty or longer than 65,535 bytes, or if an option is out of range (see LockOptions).
+  Lock(Client& client, std::string key, LockOptions options = {});
+  // Creates a Lock that acquires all of `keys` or none, without deadlocking against locks on
+  // overlapping sets. On a single instance, one script sets all keys. With Redlock or a proxy, the
+  // keys are acquired one by one in byte order (see <holdfast/acquire_all.h>). Duplicates are
+  // ignored. The lock is lost as soon as any of its keys is lost. Throws like the constructor.
   //
-  // The counter is a Redis key without a TTL. If a node loses it (restart, flush, eviction,
-  // failover), tokens keep rising provided that the clock of the server that issues the next token
-  // is ahead of the last one. See LockOptions::fencing_clock.
-  virtual std::int64_t fencing_token() const = 0;
-  virtual const std::string& key() const = 0;
-  // Returns the value stored in the lock key. Repaired nodes store a later attempt number.
-  virtual const std::string& token() const = 0;
-  virtual std::uint64_t acquisition() const = 0;  // Matches LockEvent::acquisition.
-  // Returns a token that is stopped when the lease is lost or released. loss() gives the reason.
-  virtual std::stop_token lost() const = 0;
-  virtual std::optional<LossReason> loss() const = 0;
-  // Waits until the lease ends (returns true) or until `until` (returns false).
-  virtual Task<bool> wait_lost_until(Instant until) = 0;
-  // Renews the lease for a full ttl, even without LockOptions::watchdog. Returns true if a quorum
-  // confirmed in time. A timeout does not shorten the lease. Returns within twice request_timeout,
-  // and no later than valid_until().
-  virtual Task<bool> extend() = 0;
-  // Stops the watchdog and deletes the key wherever it holds this lease's token. Idempotent. Takes
-  // at most the rest of min_hold plus request_timeout. Destroying a Lease without calling this
-  // sends nothing: renewals stop and the key expires.
-  virtual Task<ReleaseOutcome> release() = 0;
-  // Ends the lease but keeps the key, and returns a ticket for LockClient::take_over(). Sends
-  // nothing, and a later release() returns `not_owner`. The key expires about at valid_until(),
-  // unless the ticket is used before. Returns "" and changes nothing if the lease has ended, or if
-  // it is reentrant.
-  virtual std::string hand_over() { return {}; }
-};
+  //   holdfast::Lock accounts = holdfast::Lock::all_of(client, {"account/ada", "account/bob"});
+  static Lock all_of(Client& client, std::vector<std::string> keys, LockOptions options = {});
+  // Creates a Lock that its owner may lock again, like std::recursive_timed_mutex. Each lock()
+  // needs a matching unlock(). Nested calls do not contact Redis. If the lease has expired, a
+  // nested lock() throws too_late and a nested try_lock*() returns false.
+  static Lock recursive(Client& client, std::string key, LockOptions options = {});
+  // Releases the lock if it is still held, even if another thread acquired it. A LockGuard keeps
+  // its lock.
+  ~Lock();
+  Lock(const Lock&) = delete;
+  Lock& operator=(const Lock&) = delete;
 
-struct AcquireResult {
-  AcquireOutcome outcome = AcquireOutcome::invalid;
-  std::shared_ptr<Lease> lease = nullptr;  // Null unless the outcome is `acquired`.
-  std::string text = {};                   // Human-readable summary of the node replies.
-  int replicas_acknowledged = 0;           // Set if the outcome is no_replica_ack.
-  // Number of granting nodes that deny INFO; `text` lists them. The client cannot detect replicas
-  // or duplicate servers among these. They can vote only with durable_nodes.
-  int unidentified_nodes = 0;
-};
+  // Blocks until the calling thread holds the lock. Throws LockError:
+  // - immediately if the nodes reject the client permanently, for example for a wrong password;
+  // - after LockOptions::wait, if that is greater than zero;
+  // - if the nodes stay unavailable for LockOptions::unavailable_timeout. If `wait` is zero, this
+  //   timeout defaults to 10 s.
+  // Both timeouts include time spent queued behind other threads that share this Lock.
+  void lock();
+  // Like lock(), but returns false once a stop is requested, within 20 ms plus the attempt in
+  // progress. If that attempt succeeds, it returns true and the caller holds the lock.
+  [[nodiscard]] bool lock(const std::stop_token& stop);
+  // Makes one attempt and returns whether it succeeded. On failure, see last_outcome(). Blocks for
+  // at most LockOptions::request_timeout (per key, if they are taken one by one). If this client
+  // has just released the lock to waiters, it first yields to them for up to half that timeout.
+  bool try_lock();
+  // Retry until the lock is acquired or the time is up, with a final attempt at the deadline. They
+  // can overrun the deadline by one request timeout. A deadline in the past means one attempt.
+  template <class Rep, class Period>
+  bool try_lock_for(const std::chrono::duration<Rep, Period>& duration) {
+    return try_for(clamped(duration));
+  }
+  template <class Clock, class Time>
+  bool try_lock_until(const std::chrono::time_point<Clock, Time>& time) {
+    return try_for(left(time, Clock::now()));
+  }
 
-// Observes the attempts of one acquire call.
-class AttemptListener {
- public:
-  // Called on the event loop after each failed attempt. `text` summarizes the node replies. Return
-  // false to stop retrying. Must not block, throw or call the lock library.
-  virtual bool on_failed_attempt(AcquireOutcome outcome, std::string text) = 0;
+  // Releases the lock. Returns when a majority of the nodes have deleted the key, or after one
+  // request timeout. Any remaining keys expire. Does nothing if the Lock is unlocked. Throws
+  // LockError (operation_not_permitted) if another thread or a LockGuard holds it.
+  void unlock();
+  // Like unlock(), but reports whether the lease was still valid. Throws LockError
+  // (operation_not_permitted) if the caller is not the owner. After a result of `unknown`, a
+  // repeated call sends nothing and returns `unknown` again. A nested release of a recursive() lock
+  // sends nothing and returns `released`, or `already_expired` if the lease was lost.
+  ReleaseOutcome release();
 
- protected:
-  ~AttemptListener() = default;
-};
+  // Passes the lock to another process, which gives the returned ticket to take_over(). This Lock
+  // is then unlocked, and nothing renews the key: the receiver has about valid_for() to use the
+  // ticket. Throws LockError:
+  // - operation_not_permitted if the caller is not the owner;
+  // - `invalid` for an all_of() or a recursive() lock, which stays held;
+  // - too_late if the lease was lost. The Lock is then unlocked too.
+  [[nodiscard]] std::string hand_over();
+  // Gets the lock that the ticket stands for, with a full TTL and the sender's fencing token.
+  // Returns false if the ticket is malformed, was used already or has expired; see last_outcome().
+  // While Redis is unavailable, it retries for LockOptions::wait, or for 10 s if that is zero.
+  // Throws LockError (invalid) for an all_of() or a recursive() lock.
+  [[nodiscard]] bool take_over(std::string_view ticket);
 
-class ClientContext;
+  // Renews the lease now for a full TTL, with or without LockOptions::watchdog. Returns false if
+  // the renewal was not confirmed in time; the old lease may still be valid, so check held().
+  // Throws LockError (operation_not_permitted) if the caller is not the owner.
+  bool extend();
 
-// Acquires locks on one set of nodes. Share one instance among all coroutines of a process. If a
-// node is listed twice, every acquire fails as `invalid`. `env` and `observer` must outlive the
-// client. Leases and running calls survive its destruction, but no longer emit events.
-class LockClient {
- public:
-  LockClient(Env& env, std::vector<Endpoint> nodes, Observer& observer);
-  ~LockClient();
-  LockClient(const LockClient&) = delete;
-  LockClient& operator=(const LockClient&) = delete;
+  // Returns true while the lease is valid by the local clock, which includes time in suspend. Once
+  // false, it stays false until the lock is acquired again. Lock-free, and performs no I/O.
+  bool held() const noexcept;
+  // Returns how long the lease stays valid without a renewal, or zero if it is not held. Lock-free.
+  Duration valid_for() const noexcept;
+  // Returns a number that increases with each acquisition of the key. Returns 0 if the Lock is
+  // unlocked or LockOptions::fencing is off. A lost lock keeps its token until unlock(). Lock-free.
+  std::int64_t fencing_token() const noexcept;
+  // Returns the token for one key of an all_of() lock, or 0 if `key` is not among them. The
+  // overload above returns the token for key().
+  std::int64_t fencing_token(std::string_view key) const noexcept;
+  // Returns the Holder::id that Client::holder() reports for key() during the current lease, or ""
+  // if the Lock is unlocked.
+  std::string holder_id() const;
+  // Returns a token that is stopped when the current lease is lost. unlock() does not stop it. If
+  // the Lock is unlocked, the token is never stopped.
+  std::stop_token lost() const;
+  // Sets the function to call once for each lost lease. unlock() does not call it. An empty
+  // function removes the callback. If the current lease is already lost, the new callback is called
+  // for it. Waits for a running previous callback to finish, unless called from that callback. A
+  // callback set after the Client was destroyed is never called.
+  //
+  // Callbacks, including stop callbacks of lost(), run one at a time on a background thread. They
+  // may query this Lock but must not destroy it. Blocking delays other callbacks, and throwing
+  // calls std::terminate. A callback can arrive after the next lock(); use lost() to track one
+  // lease.
+  void on_lost(std::function<void(LossReason)> callback);
 
-  // Retries until the lock is acquired or one of the following happens:
-  // - options.wait elapses. One final attempt is made at that time.
-  // - options.unavailable_timeout elapses.
-  // - Permanent errors (NOAUTH, WRONGPASS, NOPERM) make a quorum impossible.
-  // - `stop` is requested. It is checked before each attempt and every 20 ms in between.
-  // An attempt takes at most request_timeout, or twice that with fencing on several nodes.
-  // `listener` must outlive the call.
-  Task<AcquireResult> acquire(std::string key, LockOptions options, std::stop_token stop,
-                              AttemptListener* listener = nullptr);
+  // Return the outcome of the last lock() or try_lock*() by any thread, and a human-readable
+  // summary of the node replies. A failed unlock() also sets the text. The initial outcome is
+  // `cancelled`. A call that timed out while queued behind another thread reports that thread's
+  // last failed attempt, or `taken` if there was none.
+  AcquireOutcome last_outcome() const;
+  std::string last_text() const;
 
-  // Gets a lock that another client has passed on with Lease::hand_over(). The new lease has a full
-  // ttl, and the sender's fencing token. Retries like acquire(), but only while the nodes are
-  // unavailable. The outcome is `taken` if the ticket was used already or its key has expired. It
-  // is `invalid` if the ticket is malformed, or lacks the fencing token that `options` ask for.
-  Task<AcquireResult> take_over(std::string key, std::string ticket, LockOptions options,
-                                std::stop_token stop, AttemptListener* listener = nullptr);
-
-  const std::vector<Endpoint>& nodes() const;
+  const std::string& key() const noexcept;  // For all_of(), the first key in byte order.
+  const LockOptions& options() const noexcept;
 
  private:
-  friend class ClientContext;
-  std::shared_ptr<ClientContext> context_;
+  friend class LockGuard;
+  Lock(Client& client, std::vector<std::string> keys, const LockOptions& options, bool recursive);
+  template <class Rep, class Period>
+  static Duration clamped(const std::chrono::duration<Rep, Period>& duration) {
+    if (!(duration > duration.zero())) return Duration::zero();  // Also handles NaN.
+    if (in_days(duration) >= kLongest.count()) return kLongest;
+    return std::chrono::ceil<Duration>(duration);
+  }
+  // Computes clamped(time - now) even if the subtraction would overflow.
+  template <class Time, class Now>
+  static Duration left(const Time& time, const Now& now) {
+    const double days = in_days(time.time_since_epoch()) - in_days(now.time_since_epoch());
+    if (!(days > -1)) return Duration::zero();
+    if (days >= kLongest.count()) return kLongest;
+    return clamped(time - now);
+  }
+  template <class Rep, class Period>
+  static double in_days(const std::chrono::duration<Rep, Period>& duration) {
+    return std::chrono::duration<double, std::chrono::days::period>(duration).count();
+  }
+  static constexpr std::chrono::days kLongest{365};
+  bool try_for(Duration wait);
+
+  std::shared_ptr<detail::LockState> state_;
+};
+
+// LockGuard holds a Lock in place of a thread. It can be moved to any thread and released there,
+// and it may outlive its Lock and its Client. Use one guard on one thread at a time.
+//
+//   holdfast::LockGuard guard(lock);
+//   std::jthread worker([guard = std::move(guard)] { work(guard.fencing_token()); });
+//
+// The Lock's queries and on_lost() describe the guard's lease. A thread that locks the same key
+// waits for the guard, even if it created that guard or the lease is lost, so call release() before
+// locking again. The constructors throw LockError (invalid) for a Lock::recursive().
+class LockGuard {
+ public:
+  LockGuard() noexcept = default;
+  // Calls lock.lock(stop). The guard is empty if that returns false.
+  explicit LockGuard(Lock& lock, const std::stop_token& stop = {});
+  // Takes the lock over from the calling thread, for example after try_lock(). Throws LockError
+  // (operation_not_permitted) if that thread is not the owner.
+  LockGuard(Lock& lock, std::adopt_lock_t);
+  LockGuard(LockGuard&& other) noexcept = default;
+  // Assignment and destruction release the lock that this guard has, if any.
+  LockGuard& operator=(LockGuard&& other) noexcept;
+  ~LockGuard();
+
+  // Returns false if the guard is empty. A guard whose lease was lost is not empty; see held().
+  explicit operator bool() const noexcept { return state_ != nullptr; }
+  // Releases the lock like Lock::release() and empties the guard. Throws LockError
+  // (operation_not_permitted) if it is already empty.
+  ReleaseOutcome release();
+  // Calls Lock::hand_over() and empties the guard. Throws like both that and release().
+  [[nodiscard]] std::string hand_over();
+
+  // Like the methods of Lock. An empty guard returns false, 0 or a token that is never stopped.
+  bool extend();
+  bool held() const noexcept;
+  std::int64_t fencing_token() const noexcept;
+  std::int64_t fencing_token(std::string_view key) const noexcept;
+  std::stop_token lost() const;
+
+ private:
+  std::shared_ptr<detail::LockState> state_;
 };
 
 }  // namespace holdfast

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 namespace holdfast {
 

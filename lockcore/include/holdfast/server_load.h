@@ -1,7 +1,7 @@
 // Polls the CPU usage of the lock nodes.
 #pragma once
 
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 #include <holdfast/time.h>
 
 namespace holdfast {

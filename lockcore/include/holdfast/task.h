@@ -1,7 +1,7 @@
 // Task<T> is the lazy, move-only coroutine type of the lock library.
 //
 // Tasks resume through a trampoline, because symmetric transfer overflows the stack on GCC 12 below
-// -O2 and under sanitizers (GCC PR 100897). lock.h lists other GCC 12 restrictions.
+// -O2 and under sanitizers (GCC PR 100897). lock_client.h lists other GCC 12 restrictions.
 //
 // Destroying a suspended Task runs only the destructors in its frames. The simulator crashes a
 // process this way, so destructors must never send commands.

@@ -17,7 +17,7 @@
 
 #include <holdfast/client.h>
 #include <holdfast/holder.h>
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "lockcore/src/blocking/executor.h"
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "lockcore/src/async/signal.h"
 #include "lockcore/src/lock/fairness_backoff.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "lockcore/src/lock/lease_state.h"
 

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "lockcore/src/lock/resolved_options.h"
 #include "lockcore/src/lock/validity.h"

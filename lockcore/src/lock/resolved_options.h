@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 #include <holdfast/time.h>
 
 #include "lockcore/src/redis/scripts.h"

@@ -8,7 +8,7 @@
 
 #include <holdfast/acquire_all.h>
 #include <holdfast/detail/assert.h>
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "scenarios/src/clients/guarded_resource.h"
 #include "scenarios/src/model/model.h"

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "lockcore/src/async/signal.h"
 #include "scenarios/src/clients/protocol_steps.h"

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include <holdfast/env.h>
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "reports/check/finding_name.h"
 #include "reports/history/claim.h"

@@ -5,7 +5,7 @@
 #include <thread>
 #include <vector>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 namespace {
 

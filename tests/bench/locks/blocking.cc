@@ -6,7 +6,7 @@
 #include <optional>
 #include <thread>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "lockcore/src/redis/scripts.h"
 #include "tests/bench/locks/measure.h"

@@ -1,6 +1,6 @@
 // Benchmarks 64 concurrent coroutines on one thread against redis-benchmark with a pipeline of 64.
 #include <holdfast/event_loop.h>
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "tests/bench/locks/measure.h"
 

@@ -5,7 +5,7 @@
 #include <cmath>
 #include <thread>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "tests/bench/locks/measure.h"
 

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "lockcore/src/redis/scripts.h"
 #include "scenarios/src/worlds/live/network/proxy.h"

@@ -10,7 +10,7 @@
 #include <thread>
 #include <vector>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 int main(int argc, char** argv) {
   const std::vector<std::string> words(argv + 1, argv + argc);

@@ -10,7 +10,7 @@
 #include <future>
 #include <thread>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 #include <holdfast/lock_error.h>
 
 #include "lockcore/src/redis/scripts.h"

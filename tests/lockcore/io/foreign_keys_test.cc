@@ -4,7 +4,7 @@
 #include <chrono>
 #include <string>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "lockcore/src/redis/scripts.h"
 #include "tests/lockcore/io/live_server.h"

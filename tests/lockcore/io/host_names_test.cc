@@ -11,7 +11,7 @@
 #include <string_view>
 #include <thread>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "lockcore/src/io/dns_lookup.h"
 #include "lockcore/src/io/loop_core.h"

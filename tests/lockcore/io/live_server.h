@@ -9,7 +9,7 @@
 #include <vector>
 
 #include <holdfast/event_loop.h>
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "tests/lockcore/io/redis_under_test.h"
 

@@ -18,9 +18,9 @@
 #include <vector>
 
 #include <holdfast/acquire_all.h>
-#include <holdfast/blocking_lock.h>
 #include <holdfast/event_loop.h>
 #include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "tests/lockcore/io/live_server.h"
 #include "tests/support/documented_example.h"
@@ -309,19 +309,19 @@ TEST(LockExamples, EventLoopCanBeEmbeddedInEpoll) {
 
 // The examples in the public headers.
 Task<void> one_lock(Env& env, Observer& observer, LockOptions options, std::function<void()> work) {
-  // [lockcore/include/holdfast/lock.h]
+  // [lockcore/include/holdfast/lock_client.h]
   LockClient client(env, {{"n1"}}, observer);
   AcquireResult result = co_await client.acquire("jobs/42", options, std::stop_token());
   if (!result.lease) co_return;  // result.text has the reason.
   work();
   ReleaseOutcome outcome = co_await result.lease->release();
-  // [lockcore/include/holdfast/lock.h]
+  // [lockcore/include/holdfast/lock_client.h]
   EXPECT_EQ(outcome, ReleaseOutcome::released);
 }
 
 Task<void> several_locks(LockClient& client, LockOptions options, std::function<void()> work) {
   // [lockcore/include/holdfast/acquire_all.h]
-  std::vector<std::string> keys = {"stock/7", "stock/3"};  // Named for GCC 12; see lock.h.
+  std::vector<std::string> keys = {"stock/7", "stock/3"};  // Named for GCC 12; see lock_client.h.
   AcquireAllResult result = co_await acquire_all(client, keys, options, std::stop_token());
   if (!result.leases) co_return;  // result.text has the reason.
   work();
@@ -352,7 +352,7 @@ TEST(LockExamples, DocumentationMatchesTheExamples) {
     test::expect_documented("lockcore/README.md", here, name);
   }
   for (const char* header :
-       {"lockcore/include/holdfast/lock.h", "lockcore/include/holdfast/acquire_all.h"}) {
+       {"lockcore/include/holdfast/lock_client.h", "lockcore/include/holdfast/acquire_all.h"}) {
     test::expect_documented(header, here, header);
   }
 }

@@ -7,7 +7,7 @@
 #include <stop_token>
 #include <thread>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "tests/lockcore/io/forked_child.h"
 #include "tests/lockcore/io/live_server.h"

@@ -11,7 +11,7 @@
 #include <thread>
 #include <vector>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "tests/lockcore/io/live_server.h"
 

@@ -9,7 +9,7 @@
 #include <thread>
 #include <vector>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "tests/lockcore/io/live_server.h"
 #include "tests/support/finding.h"

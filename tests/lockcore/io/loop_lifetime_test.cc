@@ -12,7 +12,7 @@
 
 #include <holdfast/acquire_all.h>
 #include <holdfast/event_loop.h>
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 #include <holdfast/server_load.h>
 
 #include "tests/lockcore/io/live_server.h"

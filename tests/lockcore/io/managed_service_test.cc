@@ -6,7 +6,7 @@
 #include <string>
 #include <thread>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "tests/lockcore/io/live_server.h"
 #include "tests/lockcore/io/sentinel_under_test.h"

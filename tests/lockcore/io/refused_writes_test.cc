@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "tests/lockcore/io/live_server.h"
 

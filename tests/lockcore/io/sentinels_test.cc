@@ -8,9 +8,9 @@
 #include <thread>
 #include <vector>
 
-#include <holdfast/blocking_lock.h>
 #include <holdfast/event_loop.h>
 #include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "tests/lockcore/io/live_server.h"
 #include "tests/lockcore/io/sentinel_under_test.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <tuple>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "tests/lockcore/io/live_server.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include <holdfast/event_loop.h>
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "tests/lockcore/io/live_server.h"
 #include "tests/support/finding.h"

@@ -15,7 +15,7 @@
 #include <string>
 #include <thread>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 #include <holdfast/metrics_collector.h>
 
 #include "tests/lockcore/io/live_server.h"

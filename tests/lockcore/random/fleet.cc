@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "lockcore/src/async/sleep.h"
 #include "sim/redis/server_observer.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <atomic>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "scenarios/src/worlds/live/backends/redis/command_connection.h"
 #include "sim/os/fault_evidence.h"

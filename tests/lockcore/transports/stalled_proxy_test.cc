@@ -6,7 +6,7 @@
 #include <string>
 #include <thread>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "scenarios/src/worlds/live/network/proxy.h"
 #include "tests/lockcore/io/live_server.h"

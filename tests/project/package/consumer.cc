@@ -3,7 +3,7 @@
 #include <cstdio>
 #include <string>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 #include <holdfast/version.h>
 
 static_assert(HOLDFAST_VERSION_NUMBER >= 1000);

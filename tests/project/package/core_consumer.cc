@@ -2,7 +2,7 @@
 #include <cstdio>
 #include <string>
 
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 int main() {
   const std::string reason = holdfast::validate_options("", holdfast::LockOptions(), 1);

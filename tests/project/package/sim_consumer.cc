@@ -1,7 +1,7 @@
 // Uses the installed simulator, including its Lua interpreter and the blocking Lock.
 #include <chrono>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "sim/fake_redis.h"
 #include "sim/world.h"

@@ -8,8 +8,8 @@
 #include <thread>
 #include <utility>
 
-#include <holdfast/blocking_lock.h>
 #include <holdfast/driver.h>
+#include <holdfast/lock.h>
 #include <holdfast/version.h>
 
 namespace holdfast::driver {

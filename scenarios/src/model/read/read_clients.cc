@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include <holdfast/lock.h>
+#include <holdfast/lock_client.h>
 
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/guarding_keys.h"

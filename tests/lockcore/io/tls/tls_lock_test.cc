@@ -7,7 +7,7 @@
 #include <thread>
 #include <vector>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "tests/lockcore/io/sentinel_under_test.h"
 #include "tests/lockcore/io/tls/tls_server.h"

@@ -4,7 +4,7 @@
 #include <chrono>
 #include <string>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "tests/lockcore/io/tls/tls_server.h"
 

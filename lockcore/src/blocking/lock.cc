@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include <holdfast/blocking_lock.h>
+#include <holdfast/lock.h>
 
 #include "lockcore/src/blocking/client_core.h"
 #include "lockcore/src/blocking/thread_queue.h"
