@@ -129,7 +129,7 @@ function(holdfast_python_tests prefix label script)
 endfunction()
 
 # The lock library.
-holdfast_tests(lockcore unit holdfast_sim)
+holdfast_tests(lockcore unit holdfast_sim AND lockcore/async lockcore/lock lockcore/redis)
 holdfast_command_test("lockcore: the README's SQL rejects stale fencing tokens" unit
   ${python} tests/lockcore/fenced_sql_test.py lockcore/README.md)
 holdfast_tests(lockcore/io live holdfast_hiredis
@@ -147,7 +147,7 @@ if(TARGET holdfast_prometheus)
 endif()
 
 # The simulator, the checker and the reports.
-holdfast_tests(sim unit holdfast_sim
+holdfast_tests(sim unit holdfast_sim AND sim/client sim/core sim/redis sim/redis/* sim/unit_testing
   LONG LuaSandbox.BuffersOutsideLuaAreLimited LuaSandbox.LongStringDelimiterIsLimitedByMemory
     *.ResumingWithoutMemory* *.MemoryIsReclaimedAfter* *.ExponentialEncoding* *.CatastrophicBacktracking*)
 add_subdirectory(conformance)

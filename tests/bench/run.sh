@@ -42,7 +42,7 @@ for part in "${parts[@]}"; do
       ;;
     explore)
       quietly cmake --build build/release --target holdfast
-      python3 tests/bench/explore_scaling.py build/release/holdfast || status=1
+      python3 tests/bench/search_scaling.py build/release/holdfast || status=1
       ;;
     sweep)
       quietly cmake --build build/release --target holdfast

@@ -12,7 +12,7 @@
 
 #include "sim/redis/server_observer.h"
 #include "sim/world.h"
-#include "tests/sim/no_budget.h"
+#include "tests/sim/redis/no_budget.h"
 
 namespace holdfast::sim {
 
