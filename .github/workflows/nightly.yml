@@ -58,7 +58,7 @@ jobs:
           name: program
           path: prefix.tar
 
-  explore:
+  search:
     needs: build
     strategy:
       matrix:
@@ -82,7 +82,7 @@ jobs:
           path: shards
 
   merge:
-    needs: explore
+    needs: search
     strategy:
       fail-fast: false
       matrix:

@@ -35,7 +35,7 @@ inline Finding& report_access(CheckContext& context, ResourceId resource, Moment
 template <typename Visit>
 bool check_workloads(const CheckContext& context, Visit visit) {
   bool checked = false;
-  for (const history::Workload& workload : context.history.setup.workloads) {
+  for (const history::DataChecks& workload : context.history.setup.workloads) {
     if (context.is_declared_by(workload)) checked = visit(workload) || checked;
   }
   return checked;

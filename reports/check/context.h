@@ -48,7 +48,7 @@ class CheckContext {
   // Runs the check if it applies to the history, and stores its status.
   void run(const CheckInfo& check);
   // Returns true if `workload` asks for the current check.
-  bool is_declared_by(const history::Workload& workload) const {
+  bool is_declared_by(const history::DataChecks& workload) const {
     return workload.checks.contains(current_->name);
   }
 

@@ -522,7 +522,7 @@ void trace_unlocked_read(Chain& chain, const Record& record, const Finding& find
 
 Summary summarize_oversold(const Record& record, const Finding& finding) {
   const auto& workloads = record.history.setup.workloads;
-  const auto stock = std::ranges::find(workloads, finding.resource, &history::Workload::resource);
+  const auto stock = std::ranges::find(workloads, finding.resource, &history::DataChecks::resource);
   return {fmt::format(
       "At {} {} sold an item from {}, which was already sold out (initial quantity: {})",
       seconds(finding.overlap.begin), record.actor(finding.first_actor),
@@ -530,7 +530,7 @@ Summary summarize_oversold(const Record& record, const Finding& finding) {
 }
 
 // Returns the value of the account after its last accepted write.
-std::int64_t balance(const Record& record, const history::Workload& account) {
+std::int64_t balance(const Record& record, const history::DataChecks& account) {
   std::int64_t value = account.start;
   for (const Event& e : record.history.events) {
     const bool written = e.kind == Kind::access_executed && e.is_accepted_write();
@@ -544,7 +544,7 @@ Summary summarize_sum(const Record& record, const Finding& finding) {
   std::int64_t start = 0;
   std::int64_t end = 0;
   std::vector<std::string> names;
-  for (const history::Workload& account : record.history.setup.workloads) {
+  for (const history::DataChecks& account : record.history.setup.workloads) {
     if (!account.checks.contains("sum")) continue;
     start += account.start;
     end += balance(record, account);

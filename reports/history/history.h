@@ -132,11 +132,11 @@ struct LockSetup {
 };
 
 // The application-level checks that a scenario declares for a guarded resource.
-struct Workload {
+struct DataChecks {
   ResourceId resource = 0;
   std::int64_t start = 0;                          // The value before the first write.
   std::set<std::string, std::less<>> checks = {};  // Names, such as "oversold".
-  friend bool operator==(const Workload&, const Workload&) = default;
+  friend bool operator==(const DataChecks&, const DataChecks&) = default;
 };
 
 struct NodeSetup {
@@ -185,7 +185,7 @@ struct Setup {
   std::vector<LockSetup> locks;
   std::vector<NodeSetup> nodes;
   std::vector<ResourceId> guarded;
-  std::vector<Workload> workloads;
+  std::vector<DataChecks> workloads;
   std::vector<ActorId> clients;  // In the order of the scenario file.
   std::vector<Caller> callers = {};
   std::vector<bool> fault_unconditional;  // For each fault, whether it must take effect.

@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Usage: run.sh [kernel] [locks] [contention] [explore] [sweep] [drivers] [search]
+# Usage: run.sh [kernel] [locks] [contention] [scaling] [sweep] [drivers] [search]
 # Installs missing packages, then builds and runs the named benchmarks (default: all).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 source scenarios/package/packages.sh
 PATH=$PWD/tests/support/system_python:$PATH
 parts=("$@")
-if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks contention explore sweep drivers search); fi
+if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks contention scaling sweep drivers search); fi
 for part in "${parts[@]}"; do
   case "$part" in
-    kernel | locks | contention | explore | sweep | drivers | search) ;;
-    *) echo "usage: tests/bench/run.sh [kernel] [locks] [contention] [explore] [sweep] [drivers] [search]" >&2; exit 2 ;;
+    kernel | locks | contention | scaling | sweep | drivers | search) ;;
+    *) echo "usage: tests/bench/run.sh [kernel] [locks] [contention] [scaling] [sweep] [drivers] [search]" >&2; exit 2 ;;
   esac
 done
 
@@ -40,7 +40,7 @@ for part in "${parts[@]}"; do
       PYTHONPATH=build/contention python3 tests/bench/contention/run.py \
         build/release/tests/bench/holdfast_contention_worker || status=1
       ;;
-    explore)
+    scaling)
       quietly cmake --build build/release --target holdfast
       python3 tests/bench/search_scaling.py build/release/holdfast || status=1
       ;;

@@ -1,4 +1,4 @@
-"""Usage: explore_scaling.py HOLDFAST [RUNS]
+"""Usage: search_scaling.py HOLDFAST [RUNS]
 
 Measures the speed-up of `holdfast test` with two jobs, and its peak memory over RUNS runs
 (default: a million). Exits with 1 if the speed-up is below 1.8 or the memory grows by half.

@@ -1,4 +1,4 @@
-// Explores the kinds of locks that users write themselves.
+// Searches the kinds of locks that users write themselves.
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>

@@ -92,7 +92,7 @@ bool check_counter(CheckContext& context, ResourceId resource) {
 
 void check_lost_update(CheckContext& context) {
   const bool ordered = context.history.setup.evidence.resource;
-  const bool checked = check_workloads(context, [&](const history::Workload& workload) {
+  const bool checked = check_workloads(context, [&](const history::DataChecks& workload) {
     return (ordered ? check_resource : check_counter)(context, workload.resource);
   });
   if (!ordered && !checked) return context.finish("no access log, and no counter was raised");

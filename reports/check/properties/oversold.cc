@@ -9,7 +9,7 @@ namespace holdfast::check {
 
 // Counts the accepted writes to each stock, and reports those beyond its initial quantity.
 void check_oversold(CheckContext& context) {
-  const bool checked = check_workloads(context, [&](const history::Workload& stock) {
+  const bool checked = check_workloads(context, [&](const history::DataChecks& stock) {
     std::int64_t sold = 0;
     GrantIndex before = 0;  // The grant that made the previous sale.
     EventIndex last_sale = kNoEvent;

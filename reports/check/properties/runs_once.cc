@@ -30,7 +30,7 @@ void check_job_ids(CheckContext& context) {
 // Remembers the first accepted write to each task, and reports every later one.
 void check_runs_once(CheckContext& context) {
   if (context.history.setup.is_application()) return check_job_ids(context);
-  const bool checked = check_workloads(context, [&](const history::Workload& task) {
+  const bool checked = check_workloads(context, [&](const history::DataChecks& task) {
     Moment first;
     GrantIndex runner = 0;  // The grant that made the first write.
     for_each_accepted(

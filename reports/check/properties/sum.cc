@@ -17,7 +17,7 @@ struct Account {
   GrantIndex writer = 0;
 };
 
-Account balance(const CheckContext& context, const history::Workload& workload) {
+Account balance(const CheckContext& context, const history::DataChecks& workload) {
   Account account{workload.start, {}};
   for_each_accepted(context, workload.resource,
                     [&](const Event& event, Moment now, GrantIndex grant) {
@@ -44,7 +44,7 @@ void check_sum(CheckContext& context) {
   std::int64_t end = 0;
   Account last;  // The account that was written last, and its resource.
   history::ResourceId resource = 0;
-  for (const history::Workload& workload : context.history.setup.workloads) {
+  for (const history::DataChecks& workload : context.history.setup.workloads) {
     if (!context.is_declared_by(workload)) continue;
     const Account account = balance(context, workload);
     start += workload.start;

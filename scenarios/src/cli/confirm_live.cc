@@ -117,7 +117,7 @@ bool confirm_evidence(suite::CellEvidence& evidence, Duration retry) {
 
 }  // namespace
 
-bool confirm_live(suite::Exploration& done, std::optional<unsigned> jobs, Progress& status) {
+bool confirm_live(suite::TestResult& done, std::optional<unsigned> jobs, Progress& status) {
   std::atomic<bool> has_worked = true;
   for (search::ExplainedExample& example : done.findings) {
     if (interrupted) break;

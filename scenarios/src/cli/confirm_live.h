@@ -9,6 +9,6 @@ namespace holdfast::cli {
 // Repeats each finding and each piece of the table's evidence, and sets its `live` to the result.
 // Makes `jobs` runs at once, by default kLiveJobs. Returns false if the environment failed. Returns
 // early after Ctrl-C.
-bool confirm_live(suite::Exploration& done, std::optional<unsigned> jobs, Progress& status);
+bool confirm_live(suite::TestResult& done, std::optional<unsigned> jobs, Progress& status);
 
 }  // namespace holdfast::cli

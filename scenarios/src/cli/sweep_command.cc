@@ -20,12 +20,12 @@ namespace holdfast::sweep {
 
 HOLDFAST_SHARD_MEMBERS(Durations::Bucket, ended, censored)
 HOLDFAST_SHARD_MEMBERS(Durations, buckets)
-HOLDFAST_SHARD_MEMBERS(Measurement::Run, seed, violations, checked, acquisitions, failed_calls,
+HOLDFAST_SHARD_MEMBERS(Samples::Run, seed, violations, checked, acquisitions, failed_calls,
                        commands, nanoseconds)
-HOLDFAST_SHARD_MEMBERS(Measurement, runs, waits, holder_recovery, server_recovery, remarks, firings,
+HOLDFAST_SHARD_MEMBERS(Samples, runs, waits, holder_recovery, server_recovery, remarks, firings,
                        cut_short)
-HOLDFAST_SHARD_MEMBERS(Tally, violations, cut_short)
-HOLDFAST_SHARD_MEMBERS(Evidence, plain, tallies)
+HOLDFAST_SHARD_MEMBERS(VariantRuns, violations, cut_short)
+HOLDFAST_SHARD_MEMBERS(ValueRuns, plain, tallies)
 
 }  // namespace holdfast::sweep
 
@@ -211,8 +211,8 @@ void print_built_in_command(const sweep::Sweep& sweep, const ParsedArguments& pa
 }
 
 // Returns the evidence for each value, from runs or from the shards of a merge.
-std::vector<sweep::Evidence> collect_evidence(const sweep::Sweep& sweep, const Sharding& sharding,
-                                              unsigned jobs, const std::string& out) {
+std::vector<sweep::ValueRuns> collect_evidence(const sweep::Sweep& sweep, const Sharding& sharding,
+                                               unsigned jobs, const std::string& out) {
   Progress progress;
   engine::RunnerOptions options = runner_options(jobs, {}, progress);
   const auto start = std::chrono::steady_clock::now();
@@ -234,7 +234,7 @@ std::vector<sweep::Evidence> collect_evidence(const sweep::Sweep& sweep, const S
   };
 
   // The values share one budget, so the first call simulates them all.
-  std::vector<sweep::Evidence> gathered;
+  std::vector<sweep::ValueRuns> gathered;
   auto evidence = sharding.collect(sweep.scenarios, out, [&](std::size_t row, engine::Share share) {
     options.share = share;
     if (row == 0) gathered = gather_evidence(sweep, options);
@@ -262,7 +262,7 @@ int sweep_command(const Arguments& arguments, Sharding& sharding) {
   print_built_in_command(sweep, parsed);
   sweep.evidence = collect_evidence(sweep, sharding, jobs, out);
 
-  sweep::Table table = tabulate(sweep, program_name);
+  sweep::SweepTable table = tabulate(sweep, program_name);
   if (interrupted) table.notes.emplace_back("Interrupted: these are the results so far.");
   print(render_text(table));
   exit_on_error(report::write_report(out + "/sweep.csv", render_csv(table)));
@@ -274,8 +274,8 @@ int sweep_command(const Arguments& arguments, Sharding& sharding) {
   }
   print("report: " + out + "/sweep.html\n");
 
-  const bool has_grant = std::ranges::any_of(sweep.evidence, [](const sweep::Evidence& one) {
-    return one.plain.total(&sweep::Measurement::Run::acquisitions) > 0;
+  const bool has_grant = std::ranges::any_of(sweep.evidence, [](const sweep::ValueRuns& one) {
+    return one.plain.total(&sweep::Samples::Run::acquisitions) > 0;
   });
   if (!has_grant && !interrupted) {
     print_error("sweep: nothing was tested, because no finished run acquired the lock");

@@ -65,7 +65,7 @@ std::optional<suite::Baseline> read_baseline(const plan::Subject& subject, bool 
 }
 
 std::optional<std::string> update_baseline(const plan::Subject& subject,
-                                           const suite::Exploration& done) {
+                                           const suite::TestResult& done) {
   if (subject.scenario.application) return std::nullopt;
   const std::string path = suite::baseline_path(subject);
   if (interrupted || !done.table || !done.has_passed()) {
@@ -109,7 +109,7 @@ void name_evidence(const std::string& out, const plan::Subject& subject, suite::
   }
 }
 
-std::optional<std::string> write_evidence(const std::string& out, const suite::Exploration& done) {
+std::optional<std::string> write_evidence(const std::string& out, const suite::TestResult& done) {
   if (!done.table) return std::nullopt;
   const fs::path folder = evidence_folder(done.output_name);
   if (auto problem = report::create_folder(out, folder)) return problem;

@@ -17,13 +17,13 @@ std::optional<suite::Baseline> read_baseline(const plan::Subject& subject, bool 
 // Records the table as the subject's baseline, unless the test has failed or was interrupted.
 // Prints which of the two it has done.
 std::optional<std::string> update_baseline(const plan::Subject& subject,
-                                           const suite::Exploration& done);
+                                           const suite::TestResult& done);
 
 // Gives each piece of evidence its file below the report folder `out`. Gives it and each row a
 // replay command. That of a row needs only the files of the project, so it works on any machine.
 void name_evidence(const std::string& out, const plan::Subject& subject, suite::Table& table);
 
 // Writes those files, and removes the evidence of the lock file's previous test.
-std::optional<std::string> write_evidence(const std::string& out, const suite::Exploration& done);
+std::optional<std::string> write_evidence(const std::string& out, const suite::TestResult& done);
 
 }  // namespace holdfast::cli

@@ -95,7 +95,7 @@ std::string progress_text(std::uint64_t runs, std::uint64_t planned, double seco
 // Returns a line for each entry of "accept" that is too narrow, or no longer needed. Only a search
 // with all faults can show the latter.
 std::string unused_accepts(const plan::Subject& subject, const plan::FaultFilter& filter,
-                           const suite::Exploration& done) {
+                           const suite::TestResult& done) {
   const bool has_all_faults = !done.result.is_replay && filter.kinds.empty() &&
                               filter.max_faults == plan::FaultFilter().max_faults;
   std::string text;
@@ -118,13 +118,13 @@ std::string unused_accepts(const plan::Subject& subject, const plan::FaultFilter
 
 // Writes the pages, junit.xml, report.md and the evidence. Returns the first error.
 std::optional<std::string> write_pages(const TestOptions& options,
-                                       const std::vector<suite::Exploration>& explorations) {
+                                       const std::vector<suite::TestResult>& results) {
   const std::filesystem::path folder = std::filesystem::path(options.out) / "test";
-  for (const suite::Exploration& one : explorations) {
+  for (const suite::TestResult& one : results) {
     if (auto problem = write_evidence(options.out, one)) return problem;
   }
 
-  const std::map<std::string, std::string> pages = render_pages(explorations);
+  const std::map<std::string, std::string> pages = render_pages(results);
   for (const auto& [file, page] : pages) {
     if (auto problem = report::write_report(folder / file, page)) return problem;
   }
@@ -159,7 +159,7 @@ class LockTest {
 
   // Replays, searches, and saves and prints the findings. During a merge, `merged` replaces the
   // search.
-  suite::Exploration run(const search::SearchResult* merged) {
+  suite::TestResult run(const search::SearchResult* merged) {
     start_ = steady_clock::now();
     search::SearchResult result =
         options_.rows ? search::SearchResult{.is_replay = true} : replay();
@@ -177,16 +177,16 @@ class LockTest {
 
     const auto search_end = steady_clock::now();
     const model::LockSpec& lock = subject_.scenario.lock;
-    suite::Exploration done{.name = subject_.scenario.name,
-                            .result = std::move(result),
-                            .findings = {},
-                            .file = subject_.scenario.file,
-                            .output_name = subject_.output_name,
-                            .lacks_watchdog = lock.driver() != nullptr && !lock.options.watchdog,
-                            .unchecked = search::list_unchecked(subject_),
-                            .updates_baseline = options_.updates_baseline,
-                            .has_requirement = suite::states_requirement(subject_.scenario),
-                            .is_in_ci = is_in_ci() && !options_.rows};
+    suite::TestResult done{.name = subject_.scenario.name,
+                           .result = std::move(result),
+                           .findings = {},
+                           .file = subject_.scenario.file,
+                           .output_name = subject_.output_name,
+                           .lacks_watchdog = lock.driver() != nullptr && !lock.options.watchdog,
+                           .unchecked = search::list_unchecked(subject_),
+                           .updates_baseline = options_.updates_baseline,
+                           .has_requirement = suite::states_requirement(subject_.scenario),
+                           .is_in_ci = is_in_ci() && !options_.rows};
     if (lock.driver()) {
       done.versions = external::describe(subject_.scenario, *lock.driver()).versions;
     }
@@ -283,7 +283,7 @@ class LockTest {
   }
 
   // Adds the table, if the search has finished its plan, and compares it with the baseline.
-  void add_table(suite::Exploration& done) const {
+  void add_table(suite::TestResult& done) const {
     const search::SearchResult& result = done.result;
     const bool has_finished_plan = !result.is_replay && result.was_planned &&
                                    !result.stopped_at_bug &&
@@ -393,7 +393,7 @@ class LockTest {
   }
 
   // Prints what the test has found in this file, except for its table.
-  void print_result(const suite::Exploration& done) {
+  void print_result(const suite::TestResult& done) {
     if (!options_.finding.empty()) {
       for (const search::ExplainedExample& example : done.findings) {
         if (example.is_explained) print_steps(example);
@@ -490,11 +490,11 @@ void prepare_output(const TestOptions& options) {
 }
 
 // Prints the last line, which starts with "passed" or "failed".
-void print_verdict(const TestOptions& options, const std::vector<suite::Exploration>& all,
+void print_verdict(const TestOptions& options, const std::vector<suite::TestResult>& all,
                    bool has_environment_failure) {
   std::vector<std::string> failures;
   bool has_accepted_bug = false;
-  for (const suite::Exploration& one : all) {
+  for (const suite::TestResult& one : all) {
     if (!one.has_passed()) failures.push_back(one.file + ": " + one.why_failed());
     const bool was_cut =
         !one.result.stopped_at_bug &&
@@ -544,7 +544,7 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
     });
   }
 
-  std::vector<suite::Exploration> done;
+  std::vector<suite::TestResult> done;
   for (std::size_t i = 0; i < tests.size(); ++i) {
     print_search_plan(options, options.subjects[i]);
     done.push_back(tests[i].run(merged.empty() ? nullptr : &merged[i]));
@@ -565,7 +565,7 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
 
   print_verdict(options, done, has_environment_failure);
   return engine::exit_code({done.back().was_interrupted, has_environment_failure,
-                            std::ranges::all_of(done, &suite::Exploration::has_passed)});
+                            std::ranges::all_of(done, &suite::TestResult::has_passed)});
 }
 
 }  // namespace holdfast::cli

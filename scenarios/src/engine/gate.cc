@@ -11,7 +11,7 @@ namespace {
 using check::Check;
 using model::Expectation;
 using model::Scenario;
-using Reason = Failure::Reason;
+using Reason = ScenarioFailure::Reason;
 
 // Returns true if "expect" names the finding's cause or design limit, and allows it.
 bool expects_cause(const Scenario& scenario, const check::Finding& finding) {
@@ -135,9 +135,9 @@ bool is_unexpected(const Scenario& scenario, const check::CheckResult& run, Chec
   return findings.empty() || !std::ranges::all_of(findings, is_allowed);
 }
 
-std::vector<Failure> judge_scenario(const Scenario& scenario, history::World world,
-                                    const Tally& tally) {
-  std::vector<Failure> failures;
+std::vector<ScenarioFailure> judge_scenario(const Scenario& scenario, history::World world,
+                                            const Tally& tally) {
+  std::vector<ScenarioFailure> failures;
   if (tally.environment_failures > 0) {
     failures.push_back({Reason::environment});
   } else if (!is_enough(scenario, tally.checked, tally.totals.runs)) {

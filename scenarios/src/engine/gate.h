@@ -51,7 +51,7 @@ bool is_unnamed_bug(const model::Scenario& scenario, const check::Finding& findi
 bool is_unexpected(const model::Scenario& scenario, const check::CheckResult& run,
                    check::Check check, std::span<const check::Finding> findings = {});
 
-struct Failure {
+struct ScenarioFailure {
   enum class Reason : std::uint8_t {
     environment,       // A run could not be made.
     too_few_runs,      // Fewer than "min_checked" of the runs went as the scenario intends.
@@ -70,8 +70,8 @@ struct Failure {
   std::string cause = {};
 };
 // Returns every reason for which the scenario fails. It passes if there is none.
-std::vector<Failure> judge_scenario(const model::Scenario& scenario, history::World world,
-                                    const Tally& tally);
+std::vector<ScenarioFailure> judge_scenario(const model::Scenario& scenario, history::World world,
+                                            const Tally& tally);
 
 // -- `holdfast test`
 

@@ -20,7 +20,7 @@ class Runner {
   Runner(std::uint64_t count, const RunnerOptions& options)
       : options_(options), turns_(options.share.size(count)) {}
 
-  bool run(const Trial& trial) {
+  bool run(const RunTrial& trial) {
     const std::uint64_t threads = std::min<std::uint64_t>(options_.jobs, turns_);
     for_each_index(threads, options_.jobs, [&](std::size_t) { work(trial); });
 
@@ -32,7 +32,7 @@ class Runner {
 
  private:
   // NOLINTNEXTLINE(performance-unnecessary-value-param): each thread needs its own copy.
-  void work(Trial trial) {
+  void work(RunTrial trial) {
     const ShouldStop should_stop = [this] { return has_ended_ || options_.should_stop(); };
     for (std::uint64_t turn = 0; (turn = next_turn_++) < turns_;) {
       AddResult add;
@@ -72,7 +72,7 @@ class Runner {
 
 }  // namespace
 
-bool run_in_order(std::uint64_t count, const RunnerOptions& options, const Trial& trial) {
+bool run_in_order(std::uint64_t count, const RunnerOptions& options, const RunTrial& trial) {
   HOLDFAST_CHECK(options.jobs > 0 && options.share.stride > 0);
   return Runner(count, options).run(trial);
 }

@@ -45,10 +45,10 @@ struct RunnerOptions {
 // After `stop`, the runner starts no further trial of its share, and discards later results.
 enum class Next : bool { go_on, stop };
 
-// The untyped core of run_trials(). A Trial runs on any thread, and returns how to add its result.
+// The untyped core of run_trials(). A trial runs on any thread, and returns how to add its result.
 using AddResult = std::function<Next()>;
-using Trial = std::function<AddResult(std::uint64_t number)>;
-bool run_in_order(std::uint64_t count, const RunnerOptions& options, const Trial& trial);
+using RunTrial = std::function<AddResult(std::uint64_t number)>;
+bool run_in_order(std::uint64_t count, const RunnerOptions& options, const RunTrial& trial);
 
 // Runs the trials of options.share below `count`. Returns false if options.should_stop() has
 // abandoned one. The results of the other finished trials are still added.

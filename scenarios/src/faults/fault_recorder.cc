@@ -32,7 +32,7 @@ Event event_for(const ResolvedFault& fault, Kind kind) {
 }  // namespace
 
 // Records the event that shows the fault's symptom beginning or ending.
-void FaultRecorder::symptom(const ResolvedFault& fault, bool begins, Observation seen) {
+void FaultRecorder::symptom(const ResolvedFault& fault, bool begins, ChangeDetails seen) {
   // Link events describe what clients can reach, which links between nodes do not change.
   if (fault.link == LinkType::sentinel) return;
   if (fault.is_between_nodes() && !fault.is<model::Partition>()) return;
@@ -79,7 +79,7 @@ void FaultRecorder::symptom(const ResolvedFault& fault, bool begins, Observation
 }
 
 // Records that a client's link or a replication link went down or came back.
-void FaultRecorder::partition(const ResolvedFault& fault, bool begins, Observation seen) {
+void FaultRecorder::partition(const ResolvedFault& fault, bool begins, ChangeDetails seen) {
   // Another partition may still block the link.
   if (!begins && active_.partition(fault).any()) return;
 
@@ -95,7 +95,7 @@ void FaultRecorder::partition(const ResolvedFault& fault, bool begins, Observati
 // Records that replication between two servers stalled or resumed. If the injector did not observe
 // which one is the replica, uses their initial roles. The end of a stall names the same roles as
 // its beginning.
-void FaultRecorder::replication(const ResolvedFault& fault, bool begins, Observation seen) {
+void FaultRecorder::replication(const ResolvedFault& fault, bool begins, ChangeDetails seen) {
   const NodeId one = fault.target_node, other = fault.peer_node;
   for (const auto& [master, replica] : {std::pair(one, other), std::pair(other, one)}) {
     const bool was_replica = names_.setup.nodes.at(replica - 1U).replica_of == master;
@@ -109,7 +109,7 @@ void FaultRecorder::replication(const ResolvedFault& fault, bool begins, Observa
   }
 }
 
-void FaultRecorder::demoted(std::string_view node, std::string_view master, Observation seen) {
+void FaultRecorder::demoted(std::string_view node, std::string_view master, ChangeDetails seen) {
   Event event{.kind = Kind::node_demoted, .node = static_cast<NodeId>(names_.nodes.find(node))};
   record(event.set_master(static_cast<NodeId>(names_.nodes.find(master))), seen);
 }
@@ -137,7 +137,7 @@ void FaultRecorder::redirected(std::string_view address, const ResolvedFault& pr
   record(event.set_keeps_connections(promotion.moves_name()), {});
 }
 
-void FaultRecorder::fired(const ResolvedFault& fault, Observation seen) {
+void FaultRecorder::fired(const ResolvedFault& fault, ChangeDetails seen) {
   Event event = event_for(fault, Kind::fault_fired).set_symptom(kind_of(fault).symptom);
   if (fault.is_between_nodes()) event.set_peer(fault.peer_node);
   if (const auto* restart = fault.as<model::Restart>()) {

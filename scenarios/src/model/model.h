@@ -493,7 +493,7 @@ struct NegativeControl {
 
 // Where a scenario that `holdfast test` saved comes from.
 struct FindingSource {
-  std::string file;                             // The explored file. See checkout.h.
+  std::string file;                             // The lock file. See checkout.h.
   std::map<std::string, std::string> set = {};  // The search's overrides of that file.
 };
 

@@ -10,7 +10,7 @@
 namespace holdfast::plan {
 
 // The first six expose most mistakes.
-enum class Entry : std::uint8_t {
+enum class MenuFault : std::uint8_t {
   slow_reply,
   long_pause,
   late_reply,
@@ -25,7 +25,7 @@ enum class Entry : std::uint8_t {
   lost_key,
   cancel,
 };
-inline constexpr std::array kEntries{
+inline constexpr std::array kMenuNames{
     "slow reply", "long pause",  "late reply", "short pause", "late request",
     "restart",    "release now", "crash",      "error",       "one error",
     "lost reply", "lost key",    "cancel",
@@ -37,6 +37,6 @@ inline constexpr std::array kEntries{
 inline constexpr int kLongFault = 130, kShortFault = 50, kContendersWork = 90;
 
 // Returns the faults of a menu entry at a site, or none if the entry does not apply there.
-Faults faults_at(TrialParts parts, const Site& site, Entry entry);
+Faults faults_at(TrialParts parts, const Site& site, MenuFault entry);
 
 }  // namespace holdfast::plan

@@ -55,7 +55,7 @@ class Pairs {
   // Returns the entry's faults on all masters and, if there are several, on one alone. That is
   // another master for each of the two faults. There, a long fault also gets a variant that ends
   // well before the key expires, so that the two masters recover at different times.
-  std::vector<Faults> variants(const Site& site, Entry entry, bool is_first) const {
+  std::vector<Faults> variants(const Site& site, MenuFault entry, bool is_first) const {
     std::vector<Faults> all{faults_at(parts_, site, entry)};
     if (all.front().size() > 1) {
       model::FaultSpec alone = all.front()[is_first ? 0 : 1];
@@ -80,9 +80,9 @@ class Pairs {
     for (const Site& site :
          find_sites(*scenario, SiteDetail::command, trial.exact_timers_until).all) {
       if (site.at < trial.exact_timers_until) continue;
-      for (std::size_t entry = 0; entry < kEntries.size(); ++entry) {
+      for (std::size_t entry = 0; entry < kMenuNames.size(); ++entry) {
         for (const Faults& faults :
-             variants(site, static_cast<Entry>(entry), trial.faults.empty())) {
+             variants(site, static_cast<MenuFault>(entry), trial.faults.empty())) {
           Trial& next = all.emplace_back(trial);
           next.faults.insert(next.faults.end(), faults.begin(), faults.end());
           next.exact_timers_until = site.at;

@@ -17,7 +17,7 @@ using model::Step;
 struct Base {
   std::string name;
   Workload workload;
-  std::vector<Entry> menu = {};  // Empty means all of it.
+  std::vector<MenuFault> menu = {};  // Empty means all of it.
   bool has_error_paths = false;  // Also inject faults at commands sent only after a first fault.
   bool is_warmed_up = false;     // A takes the lock once before its real turn.
   SiteDetail detail = SiteDetail::command;
@@ -79,7 +79,7 @@ Clients callers(const TrialParts& parts) {
 }
 
 std::vector<Base> generated_bases(const TrialParts& parts) {
-  using enum Entry;
+  using enum MenuFault;
   std::vector<Base> bases{{"three clients", parts.workload(crowd(parts, long_turn(parts)))}};
   bases.back().detail = SiteDetail::full;
   if (has_read_mode(parts.scenario)) {
@@ -134,9 +134,10 @@ Workload releasing_at(const TrialParts& parts, const Site& site) {
 
 // Adds a client that asks for the lock just after a long fault has let the key expire. If the lock
 // polls rarely, the existing waiters would not get it before the fault ends.
-void add_punctual_contender(const TrialParts& parts, const Site& site, Entry entry,
+void add_punctual_contender(const TrialParts& parts, const Site& site, MenuFault entry,
                             Workload& workload) {
-  if (entry != Entry::long_pause && entry != Entry::late_reply && entry != Entry::late_request) {
+  if (entry != MenuFault::long_pause && entry != MenuFault::late_reply &&
+      entry != MenuFault::late_request) {
     return;
   }
   const Ms start = std::chrono::ceil<Ms>(site.at) + parts.percent(110);
@@ -157,7 +158,7 @@ std::vector<Trial> error_path_trials(const Subject& subject, const TrialParts& p
       return one.command == site.command && one.script == site.script;
     };
     if (std::ranges::any_of(known, is_same)) continue;
-    for (const Entry entry : {Entry::long_pause, Entry::crash}) {
+    for (const MenuFault entry : {MenuFault::long_pause, MenuFault::crash}) {
       Trial& next = trials.emplace_back(trial);
       next.faults.push_back(faults_at(parts, site, entry).front());
       add_punctual_contender(parts, site, entry, next.workload);
@@ -170,8 +171,8 @@ std::vector<Trial> error_path_trials(const Subject& subject, const TrialParts& p
 void add_menu_trials(const Subject& subject, const TrialParts& parts,
                      const std::vector<Base>& bases, std::vector<PlannedTrial>& trials) {
   const bool is_lock = !subject.scenario.application;
-  for (std::size_t index = 0; index < kEntries.size(); ++index) {
-    const auto entry = static_cast<Entry>(index);
+  for (std::size_t index = 0; index < kMenuNames.size(); ++index) {
+    const auto entry = static_cast<MenuFault>(index);
     for (const Base& base : bases) {
       if (!base.menu.empty() && std::ranges::count(base.menu, entry) == 0) continue;
       for (std::size_t i = 0; i < base.sites.all.size(); ++i) {
@@ -179,7 +180,7 @@ void add_menu_trials(const Subject& subject, const TrialParts& parts,
         Trial trial{.workload = base.workload,
                     .faults = faults_at(parts, site, entry),
                     .exact_timers_until = site.at};
-        const bool releases = entry == Entry::release_now && &base == &bases.front() &&
+        const bool releases = entry == MenuFault::release_now && &base == &bases.front() &&
                               site.client == "A" && site.renews_after;
         if (releases) trial.workload = releasing_at(parts, site);
         if (!releases && trial.faults.empty()) continue;
@@ -187,8 +188,8 @@ void add_menu_trials(const Subject& subject, const TrialParts& parts,
           add_punctual_contender(parts, site, entry, trial.workload);
         }
         trials.push_back({fmt::format("{} {}. {}", base.name, i + 1, site.name), site.command,
-                          kEntries[index], trial});
-        if (base.has_error_paths && entry != Entry::crash) {
+                          kMenuNames[index], trial});
+        if (base.has_error_paths && entry != MenuFault::crash) {
           trials.back().error_path = [&subject, parts, trial, known = base.sites.all] {
             return error_path_trials(subject, parts, trial, known);
           };
@@ -234,7 +235,7 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
 
 std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
                                       std::vector<Site> sites, bool only_for_bugs) {
-  using enum Entry;
+  using enum MenuFault;
   Base base{.name = "call", .workload = *subject.workload, .sites = {std::move(sites)}};
   base.menu = {slow_reply, long_pause, short_pause, late_request, crash, lost_reply};
   if (only_for_bugs) {

@@ -415,8 +415,9 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
   if (!scenario.application && scenario.lock.driver()) probe_polling(subject);
 
   // A finding lists these keys first.
-  Json document = {
-      {"holdfast", 1}, {"name", report::valid_utf8(scenario.name)}, {"description", "Explored"}};
+  Json document = {{"holdfast", 1},
+                   {"name", report::valid_utf8(scenario.name)},
+                   {"description", "Found by holdfast test"}};
   document.update(Json::parse(model::to_json(*located)));
   if (!scenario.application) add_unchecked_copy(subject.scenario, document);
   keep_shared_keys(subject, std::move(document));

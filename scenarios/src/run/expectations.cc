@@ -23,7 +23,7 @@
 namespace holdfast::run {
 
 using check::Check;
-using engine::Failure;
+using engine::ScenarioFailure;
 using engine::Tally;
 using model::Expectation;
 using model::Scenario;
@@ -115,14 +115,14 @@ std::string unused_too_long_text(const Scenario& scenario, const Tally& tally) {
 
 // Returns all reasons for which the scenario fails, or "".
 std::string failures_text(const Scenario& scenario, const Tally& tally,
-                          const std::vector<Failure>& failures) {
+                          const std::vector<ScenarioFailure>& failures) {
   std::vector<std::string> clauses;
   Mismatches mismatches;
-  for (const Failure& failure : failures) {
+  for (const ScenarioFailure& failure : failures) {
     const Tally::Count& count = tally[failure.check.value_or(Check())];
     const std::string_view check = name(failure.check.value_or(Check()));
     switch (failure.reason) {
-      using enum Failure::Reason;
+      using enum ScenarioFailure::Reason;
       case environment:
         clauses.push_back("the environment failed: " + tally.environment_failure);
         break;
@@ -171,12 +171,12 @@ std::string failures_text(const Scenario& scenario, const Tally& tally,
 
 // Returns the check's row of the result.
 CheckCount count_of(const Scenario& scenario, Check check, const Tally& tally,
-                    const std::vector<Failure>& failures) {
+                    const std::vector<ScenarioFailure>& failures) {
   const Tally::Count& counted = tally[check];
   const bool is_allowed =
       counted.violated > 0 && !counted.first_unexpected_seed && !engine::is_only_a_warning(check);
   const Expectation unlisted = is_allowed ? Expectation::can_be_violated : Expectation::holds;
-  const auto is_about_it = [check](const Failure& one) { return one.check == check; };
+  const auto is_about_it = [check](const ScenarioFailure& one) { return one.check == check; };
 
   // The examples are those that fail the scenario, if there are any.
   const auto either = [](Tally::Seed failing, Tally::Seed any) { return failing ? failing : any; };
@@ -276,13 +276,13 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
   }
 
   result.expectation_text = expectation_text(scenario);
-  const std::vector<Failure> failures = engine::judge_scenario(scenario, world, tally);
+  const std::vector<ScenarioFailure> failures = engine::judge_scenario(scenario, world, tally);
   for (const Check check : applicable_checks(scenario)) {
     result.checks.push_back(count_of(scenario, check, tally, failures));
   }
   result.met = failures.empty();
-  result.is_unused_too_long =
-      std::ranges::count(failures, Failure::Reason::unused_too_long, &Failure::reason) > 0;
+  result.is_unused_too_long = std::ranges::count(failures, ScenarioFailure::Reason::unused_too_long,
+                                                 &ScenarioFailure::reason) > 0;
   result.not_met_reason = failures_text(scenario, tally, failures);
   result.unnamed_bugs.assign(tally.unnamed_bugs.begin(), tally.unnamed_bugs.end());
   if (!result.met) result.fitting_expect = fitting_expect(scenario, world, tally);

@@ -56,7 +56,7 @@ std::string first_setback(const history::History& history) {
 using check::Check;
 
 // A kind of violation for which the report needs an example.
-struct Example {
+struct WantedWitness {
   Check focus = Check::mutual_exclusion;
   bool is_bug = false;
   std::uint64_t seed = 0;  // The lowest seed with this violation.
@@ -65,8 +65,8 @@ struct Example {
 
 // Returns an example for each violated check, preceded by one for its first bug, if any. Unexpected
 // violations come first, and then the most severe.
-std::vector<Example> examples(const report::ScenarioResult& result) {
-  std::vector<Example> all;
+std::vector<WantedWitness> examples(const report::ScenarioResult& result) {
+  std::vector<WantedWitness> all;
   for (const report::CheckCount& count : result.checks) {
     if (count.first_bug_seed) all.push_back({count.check, true, *count.first_bug_seed, count.met});
     if (count.first_violated_seed) {
@@ -74,12 +74,12 @@ std::vector<Example> examples(const report::ScenarioResult& result) {
     }
   }
 
-  std::ranges::stable_sort(all, {}, &Example::expected);
+  std::ranges::stable_sort(all, {}, &WantedWitness::expected);
   return all;
 }
 
 // Returns true if `run` already shows the kind of violation that `example` stands for.
-bool covers(const report::ViolationRun& run, const Example& example) {
+bool covers(const report::ViolationRun& run, const WantedWitness& example) {
   const check::Status& status = run.check_result[example.focus];
   if (example.is_bug) return std::ranges::any_of(status.findings, &check::Finding::is_bug);
   return status.state == check::State::violated;
@@ -175,7 +175,7 @@ std::vector<report::ViolationRun> witness_runs(
     const std::function<report::ViolationRun(std::uint64_t seed)>& record,
     const std::function<report::RedundantFaults(const report::ViolationRun&, Check)>& redundant) {
   std::vector<report::ViolationRun> runs;
-  for (const Example& example : examples(result)) {
+  for (const WantedWitness& example : examples(result)) {
     const auto shows_it = [&](const auto& run) { return covers(run, example); };
     if (std::ranges::any_of(runs, shows_it) || runs.size() == kMaxWitnessRuns) continue;
 

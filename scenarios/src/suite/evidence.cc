@@ -41,7 +41,7 @@ model::Scenario with_check_for_damage(const Witness& witness) {
 
 std::string unfinished_sentence(const Observation& seen) {
   if (seen.holds_of_a.empty()) return "A did not get the free lock";
-  const Hold& hold = seen.holds_of_a.front();
+  const CriticalSection& hold = seen.holds_of_a.front();
   return "A's job ended unfinished after " + report::span((hold.end - hold.begin).count());
 }
 

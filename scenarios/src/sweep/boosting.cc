@@ -514,8 +514,8 @@ class Planner {
         {Role::server, background_,
          fmt::format("{} of {}{}", kind, target_of(fault), line_of(fault.origin, original_)),
          period / length, trials * period / 86'400,
-         Trial{fault, as_duration(warm_up), as_duration(recovery),
-               static_cast<std::uint64_t>(trials)}});
+         InjectedFault{fault, as_duration(warm_up), as_duration(recovery),
+                       static_cast<std::uint64_t>(trials)}});
   }
 
   const Scenario& original_;
@@ -566,7 +566,7 @@ std::string name_of(const FaultSpec& fault, const Scenario& scenario) {
 
 Scenario trial_scenario(const Variant& variant, std::uint64_t seed) {
   HOLDFAST_CHECK(variant.trial.has_value());
-  const Trial& trial = *variant.trial;
+  const InjectedFault& trial = *variant.trial;
   sim::Random random(seed, sim::Purpose::faults, 1);
   const auto window = static_cast<std::uint64_t>(trial.warm_up.count());
   const Duration start = trial.warm_up + Duration(static_cast<std::int64_t>(random.below(window)));

@@ -25,7 +25,7 @@ inline constexpr int kCyclesPerRun = 20;
 inline constexpr std::uint64_t kFewestFirings = 20;
 
 // A server fault that a trial injects once.
-struct Trial {
+struct InjectedFault {
   model::FaultSpec fault;  // The recurring fault of the scenario.
   Duration warm_up{};      // The fault starts between one and two times this.
   Duration recovery{};     // How long the trial continues after the fault has ended.
@@ -44,7 +44,7 @@ struct Variant {
   std::string cause = {};  // For example, "pauses of each worker above 10 s (line 23)".
   double boost = 1;
   double days_per_run = 0;  // How many days of the original scenario one run stands for.
-  std::optional<Trial> trial = {};
+  std::optional<InjectedFault> trial = {};
   // Sentinels take most of the CPU time, but act only after a server fault. A run of this scenario
   // can replace a run of `scenario` if it has no server fault. Both have the same fault times.
   std::optional<model::Scenario> without_sentinels = {};

@@ -49,8 +49,8 @@ RunResult run_variant(const Variant& variant, std::uint64_t seed) {
   return sum;
 }
 
-std::vector<Observation> observations_of(const Variant& variant, const Tally& tally) {
-  std::vector<Observation> runs;
+std::vector<EventCount> observations_of(const Variant& variant, const VariantRuns& tally) {
+  std::vector<EventCount> runs;
   runs.reserve(tally.violations.size());
   for (const std::uint64_t violations : tally.violations) {
     runs.push_back({static_cast<double>(violations), variant.days_per_run});
@@ -60,8 +60,8 @@ std::vector<Observation> observations_of(const Variant& variant, const Tally& ta
 
 // Returns the total rate of the server variants and of those with `role`. The interval includes the
 // systematic errors.
-std::optional<Rate> total_rate(const Boosting& boosting, const Evidence& evidence, Role role) {
-  std::vector<std::vector<Observation>> terms;
+std::optional<Rate> total_rate(const Boosting& boosting, const ValueRuns& evidence, Role role) {
+  std::vector<std::vector<EventCount>> terms;
   // The estimate may be too high by kBoostedTime for displaced activity, and by half as much for
   // pairs of pauses.
   double excess = 1.5 * kBoostedTime;
@@ -81,21 +81,21 @@ std::optional<Rate> total_rate(const Boosting& boosting, const Evidence& evidenc
 
 }  // namespace
 
-void Tally::add(const Tally& other) {
+void VariantRuns::add(const VariantRuns& other) {
   violations.insert(violations.end(), other.violations.begin(), other.violations.end());
   std::ranges::sort(violations);
   cut_short |= other.cut_short;
 }
 
-void Evidence::add(const Evidence& other) {
+void ValueRuns::add(const ValueRuns& other) {
   plain.add(other.plain);
   tallies.resize(std::max(tallies.size(), other.tallies.size()));
   for (std::size_t i = 0; i < other.tallies.size(); ++i) tallies[i].add(other.tallies[i]);
 }
 
-Tally tally_seeds(const Variant& variant, engine::Seeds seeds,
-                  const engine::RunnerOptions& options) {
-  Tally tally;
+VariantRuns tally_seeds(const Variant& variant, engine::Seeds seeds,
+                        const engine::RunnerOptions& options) {
+  VariantRuns tally;
   const auto run = [&](std::uint64_t number) { return run_variant(variant, seeds.first + number); };
   engine::run_trials(seeds.count, options, run, [&](std::uint64_t, RunResult result) {
     tally.violations.push_back(result.violations);
@@ -105,7 +105,7 @@ Tally tally_seeds(const Variant& variant, engine::Seeds seeds,
   return tally;
 }
 
-Estimate estimate(const Boosting& boosting, const Evidence& evidence) {
+Estimate estimate(const Boosting& boosting, const ValueRuns& evidence) {
   HOLDFAST_CHECK(evidence.tallies.size() == boosting.variants.size());
   const auto plain = evidence.plain.violations_per_day();
   if (boosting.variants.empty()) return {plain, boosting.refusal};
@@ -116,7 +116,7 @@ Estimate estimate(const Boosting& boosting, const Evidence& evidence) {
     low = std::max(low, total_rate(boosting, evidence, role).value_or(Rate()).low);
   }
   const auto refuse = [&](const char* why) { return Estimate{plain, why, {}, 0, 0, low}; };
-  if (std::ranges::any_of(evidence.tallies, &Tally::cut_short)) {
+  if (std::ranges::any_of(evidence.tallies, &VariantRuns::cut_short)) {
     return refuse("a client or a boosted run ended early (see --max-events)");
   }
 
@@ -154,7 +154,7 @@ Estimate estimate(const Boosting& boosting, const Evidence& evidence) {
 }
 
 std::string reason_to_doubt(const Estimate& estimate, const model::Scenario& scenario,
-                            const Measurement& plain, double target) {
+                            const Samples& plain, double target) {
   // Boosting picks a sufficient run length and number of firings.
   if (estimate.is_boosted()) return "";
   if (estimate.discarded_low > target) {

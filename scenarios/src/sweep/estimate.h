@@ -7,24 +7,24 @@
 #include <vector>
 
 #include "scenarios/src/sweep/boosting.h"
-#include "scenarios/src/sweep/measurement.h"
+#include "scenarios/src/sweep/samples.h"
 
 namespace holdfast::sweep {
 
 // The results of the runs of one variant.
-struct Tally {
+struct VariantRuns {
   std::vector<std::uint64_t> violations;  // Of each run, in ascending order.
   bool cut_short = false;                 // A client or a whole run ended early.
 
-  void add(const Tally& other);
+  void add(const VariantRuns& other);
 };
 
 // All runs of one value.
-struct Evidence {
-  Measurement plain;           // The runs of the unchanged scenario.
-  std::vector<Tally> tallies;  // One for each variant.
+struct ValueRuns {
+  Samples plain;                     // The runs of the unchanged scenario.
+  std::vector<VariantRuns> tallies;  // One for each variant.
 
-  void add(const Evidence& other);
+  void add(const ValueRuns& other);
 };
 
 struct Estimate {
@@ -44,16 +44,16 @@ struct Estimate {
 };
 
 // Simulates the seeds of a variant on `jobs` threads.
-Tally tally_seeds(const Variant& variant, engine::Seeds seeds,
-                  const engine::RunnerOptions& options);
+VariantRuns tally_seeds(const Variant& variant, engine::Seeds seeds,
+                        const engine::RunnerOptions& options);
 
 // Adds up the rates of the causes. Returns the rate of the plain runs instead if the plan or the
 // runs contradict an assumption of boosting. `evidence` must have a tally for each variant.
-Estimate estimate(const Boosting& boosting, const Evidence& evidence);
+Estimate estimate(const Boosting& boosting, const ValueRuns& evidence);
 
 // Returns why the upper limit of `estimate` cannot show that `target` is met, or "". `plain` has
 // the runs of `scenario`.
 std::string reason_to_doubt(const Estimate& estimate, const model::Scenario& scenario,
-                            const Measurement& plain, double target);
+                            const Samples& plain, double target);
 
 }  // namespace holdfast::sweep

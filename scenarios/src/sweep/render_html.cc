@@ -21,7 +21,7 @@ struct ValueAxis {
 
   // Chooses round ticks that cover the column's confidence intervals, and `target` unless it is
   // zero.
-  ValueAxis(const Column& column, double target) {
+  ValueAxis(const SweepColumn& column, double target) {
     std::vector<double> values{target};
     for (const std::optional<Cell>& cell : column.cells) {
       if (cell) values.insert(values.end(), {cell->low, cell->value, cell->high});
@@ -57,7 +57,7 @@ Html svg_label(double x, double y, std::string_view anchor, std::string_view tex
 
 // Draws one column as an SVG chart. The parameter's values are at equal distances, because they
 // need not be numbers.
-Html chart(const Column& column, const Table& table) {
+Html chart(const SweepColumn& column, const SweepTable& table) {
   constexpr std::size_t kMaxLabels = 7;
   const Parameter& parameter = table.parameter;
   const bool has_target = column.has_target && !table.findings.conclusion.empty();
@@ -112,15 +112,15 @@ Html paragraphs(const std::vector<std::string>& texts) {
   return all;
 }
 
-Html html_table(const Table& table) {
+Html html_table(const SweepTable& table) {
   Html rows = html("<th>{}</th>", table.parameter.path);
-  for (const Column& column : table.columns) {
+  for (const SweepColumn& column : table.columns) {
     if (column.is_shown()) rows += html("<th>{}</th>", column.heading);
   }
 
   for (std::size_t i = 0; i < table.parameter.values.size(); ++i) {
     rows += html("</tr>\n<tr><td>{}</td>", table.parameter.values[i]);
-    for (const Column& column : table.columns) {
+    for (const SweepColumn& column : table.columns) {
       if (column.is_shown()) rows += html("<td>{}</td>", column.text(i));
     }
   }
@@ -129,9 +129,9 @@ Html html_table(const Table& table) {
 
 }  // namespace
 
-std::string render_html(const Table& table, std::string_view scenario_text) {
+std::string render_html(const SweepTable& table, std::string_view scenario_text) {
   Html charts;
-  for (const Column& column : table.columns) {
+  for (const SweepColumn& column : table.columns) {
     if (column.is_shown() && !column.chart.empty()) charts += chart(column, table);
   }
 

@@ -24,7 +24,7 @@ std::string csv_text(const std::string& text) {
 
 }  // namespace
 
-std::string render_text(const Table& table) {
+std::string render_text(const SweepTable& table) {
   // Build the lines of the table column by column, aligned to the right.
   std::vector<std::string> rows(table.parameter.values.size() + 1);
   const auto add_column = [&rows](std::string_view heading, std::vector<std::string> cells) {
@@ -35,7 +35,7 @@ std::string render_text(const Table& table) {
     }
   };
   add_column(table.parameter.path, table.parameter.values);
-  for (const Column& column : table.columns) {
+  for (const SweepColumn& column : table.columns) {
     std::vector<std::string> cells(column.cells.size());
     for (std::size_t i = 0; i < cells.size(); ++i) cells[i] = column.text(i);
     if (column.is_shown()) add_column(column.heading, cells);
@@ -56,11 +56,11 @@ std::string render_text(const Table& table) {
   return text;
 }
 
-std::string render_csv(const Table& table) {
+std::string render_csv(const SweepTable& table) {
   // A rate takes three fields: the estimate and the ends of its confidence interval.
   std::ostringstream csv;
   csv << csv_text(table.parameter.path);
-  for (const Column& column : table.columns) {
+  for (const SweepColumn& column : table.columns) {
     csv << ',' << column.key;
     if (column.unit == Unit::rate) csv << fmt::format(",{0}_low,{0}_high", column.key);
   }
@@ -68,7 +68,7 @@ std::string render_csv(const Table& table) {
 
   for (std::size_t i = 0; i < table.parameter.values.size(); ++i) {
     csv << '\n' << csv_text(table.parameter.values[i]);
-    for (const Column& column : table.columns) {
+    for (const SweepColumn& column : table.columns) {
       const std::optional<Cell>& cell = column.cells[i];
       csv << ',' << std::setprecision(column.unit == Unit::count ? 15 : 6);
       if (cell) csv << (cell->is_lower_bound ? ">" : "") << cell->value;
@@ -81,7 +81,8 @@ std::string render_csv(const Table& table) {
   return csv.str() + '\n';
 }
 
-std::string render_junit(const Table& table, const model::Scenario& scenario, bool interrupted) {
+std::string render_junit(const SweepTable& table, const model::Scenario& scenario,
+                         bool interrupted) {
   report::Report report;
   report::ScenarioResult& result = report.scenarios.emplace_back();
   result.name = scenario.name + " by " + table.parameter.path;

@@ -24,11 +24,11 @@ struct Moments {
 };
 
 // Measures the variance between runs. It is never below that of independent events.
-std::optional<Moments> moments_of(std::vector<Observation>& runs) {
+std::optional<Moments> moments_of(std::vector<EventCount>& runs) {
   std::sort(runs.begin(), runs.end());  // Floating-point sums depend on their order.
   double events = 0;
   double exposure = 0;
-  for (const Observation& run : runs) {
+  for (const EventCount& run : runs) {
     events += run.events;
     exposure += run.exposure;
   }
@@ -37,7 +37,7 @@ std::optional<Moments> moments_of(std::vector<Observation>& runs) {
   const double mean = events / exposure;
   double squares = 0;
   double largest_burst = 1;
-  for (const Observation& run : runs) {
+  for (const EventCount& run : runs) {
     const double excess = run.events - mean * run.exposure;
     squares += excess * excess;
     largest_burst = std::max(largest_burst, excess);
@@ -53,16 +53,16 @@ std::optional<Moments> moments_of(std::vector<Observation>& runs) {
 
 }  // namespace
 
-std::optional<Rate> estimate_rate(std::vector<Observation> runs) {
+std::optional<Rate> estimate_rate(std::vector<EventCount> runs) {
   return estimate_sum({std::move(runs)});
 }
 
 // Computes the gamma interval of Fay and Feuer (Statistics in Medicine 16, 1997). It reduces to the
 // exact Poisson interval for one term with independent events.
-std::optional<Rate> estimate_sum(std::vector<std::vector<Observation>> terms) {
+std::optional<Rate> estimate_sum(std::vector<std::vector<EventCount>> terms) {
   if (terms.empty()) return std::nullopt;
   Moments sum;
-  for (std::vector<Observation>& runs : terms) {
+  for (std::vector<EventCount>& runs : terms) {
     const auto term = moments_of(runs);
     if (!term) return std::nullopt;
     sum = {sum.mean + term->mean, sum.variance + term->variance, std::max(sum.burst, term->burst)};

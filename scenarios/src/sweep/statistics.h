@@ -11,10 +11,10 @@
 namespace holdfast::sweep {
 
 // The events that one run counted, and the time or the acquisitions in which it counted them.
-struct Observation {
+struct EventCount {
   double events = 0;
   double exposure = 0;
-  auto operator<=>(const Observation&) const = default;
+  auto operator<=>(const EventCount&) const = default;
 };
 
 // Events per unit of exposure, with a two-sided 95 % confidence interval.
@@ -26,11 +26,11 @@ struct Rate {
 
 // Estimates a rate from independent runs. Events within a run may be correlated. The result does
 // not depend on the order of `runs`. Returns nullopt for fewer than two runs or no exposure.
-std::optional<Rate> estimate_rate(std::vector<Observation> runs);
+std::optional<Rate> estimate_rate(std::vector<EventCount> runs);
 
 // Estimates the sum of independent rates, each from its own runs. Returns nullopt if there are no
 // terms, or if estimate_rate() would for one of them.
-std::optional<Rate> estimate_sum(std::vector<std::vector<Observation>> terms);
+std::optional<Rate> estimate_sum(std::vector<std::vector<EventCount>> terms);
 
 // A histogram of durations, rounded to three significant digits.
 struct Durations {

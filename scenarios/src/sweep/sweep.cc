@@ -29,7 +29,7 @@ Series apportion(std::uint64_t total, const std::vector<double>& weights) {
 
 // Returns the share of a boosted value's runs for each series. The plain runs, the background and
 // the controls only check the estimate, and each get a sixteenth as many runs as the causes.
-std::vector<double> series_weights(const Boosting& boosting, const Evidence& evidence) {
+std::vector<double> series_weights(const Boosting& boosting, const ValueRuns& evidence) {
   // Neyman allocation minimizes the variance of the summed rates. Each cause is credited with one
   // more violation than it has shown, so that no weight is zero. Before the first run, all causes
   // are assumed to be equally frequent.
@@ -51,7 +51,7 @@ std::vector<double> series_weights(const Boosting& boosting, const Evidence& evi
 }
 
 // Returns how much of the next runs a value deserves, or zero if it is settled.
-double urgency(const Estimate& estimate, const model::Scenario& scenario, const Measurement& plain,
+double urgency(const Estimate& estimate, const model::Scenario& scenario, const Samples& plain,
                std::optional<double> target) {
   constexpr double kPrecision = 1.5;  // The largest ratio of a limit to the estimate.
   // The interval must clear the target by this factor. Otherwise, checking after every round would
@@ -73,7 +73,7 @@ class Rounds {
   Rounds(const Sweep& sweep, engine::RunnerOptions options)
       : sweep_(sweep), options_(std::move(options)) {
     for (const Boosting& boosting : sweep.boostings) {
-      evidence_.push_back({{}, std::vector<Tally>(boosting.variants.size())});
+      evidence_.push_back({{}, std::vector<VariantRuns>(boosting.variants.size())});
       started_.emplace_back(1 + boosting.variants.size());
     }
   }
@@ -116,14 +116,14 @@ class Rounds {
   std::uint64_t next_round() const { return std::max(total_ / 6, 20 * evidence_.size()); }
   std::uint64_t total() const { return total_; }
   // Returns the evidence of all rounds, or only that of the last.
-  std::vector<Evidence> take(bool all) { return std::move(all ? evidence_ : latest_); }
+  std::vector<ValueRuns> take(bool all) { return std::move(all ? evidence_ : latest_); }
 
  private:
   // Simulates a share of the next `counts` runs of a value's series.
   void simulate(std::size_t row, Series counts, engine::Share share) {
     options_.share = share;
     counts.resize(started_[row].size());
-    Evidence& latest = latest_[row] = {};
+    ValueRuns& latest = latest_[row] = {};
     for (std::size_t i = 0; i < counts.size(); ++i) {
       // All values use the same seeds. Each series has its own range, so that they are independent.
       const engine::Seeds seeds{sweep_.first_seed + (i << 40) + started_[row][i], counts[i]};
@@ -141,8 +141,8 @@ class Rounds {
 
   const Sweep& sweep_;
   engine::RunnerOptions options_;
-  std::vector<Evidence> evidence_;
-  std::vector<Evidence> latest_{sweep_.boostings.size()};
+  std::vector<ValueRuns> evidence_;
+  std::vector<ValueRuns> latest_{sweep_.boostings.size()};
   std::vector<Series> started_;  // The runs of all shares.
   std::uint64_t total_ = 0;
 };
@@ -155,7 +155,7 @@ std::uint64_t fewest_runs(const Sweep& sweep) {
   return kFewestRuns * series;
 }
 
-std::vector<Evidence> gather_evidence(const Sweep& sweep, const engine::RunnerOptions& options) {
+std::vector<ValueRuns> gather_evidence(const Sweep& sweep, const engine::RunnerOptions& options) {
   const Budget& budget = sweep.budget;
   const engine::Share share = options.share;
   Rounds rounds(sweep, options);

@@ -25,7 +25,7 @@ struct Sweep {
   Parameter parameter;
   std::vector<model::Scenario> scenarios;  // One per value.
   std::vector<Boosting> boostings;         // One per value.
-  std::vector<Evidence> evidence;          // One per value.
+  std::vector<ValueRuns> evidence;         // One per value.
   check::Check check = check::Check::mutual_exclusion;
   std::optional<double> target;  // The acceptable violations per day, if the user gave any.
   Budget budget;
@@ -41,6 +41,6 @@ std::uint64_t fewest_runs(const Sweep& sweep);
 // pilot rounds. With a budget in seconds, the share must be all runs, and options.should_stop()
 // must enforce the time limit. With any other budget, the sum of all shares does not depend on
 // their number or on the number of threads.
-std::vector<Evidence> gather_evidence(const Sweep& sweep, const engine::RunnerOptions& options);
+std::vector<ValueRuns> gather_evidence(const Sweep& sweep, const engine::RunnerOptions& options);
 
 }  // namespace holdfast::sweep

@@ -12,7 +12,7 @@
 namespace holdfast::sweep {
 namespace {
 
-using Run = Measurement::Run;
+using Run = Samples::Run;
 
 std::optional<Cell> rate_cell(std::optional<Rate> rate, double factor = 1) {
   if (!rate || !std::isfinite(factor)) return std::nullopt;
@@ -32,9 +32,9 @@ std::optional<Cell> percentile_cell(const Durations& durations, double fraction)
 }
 
 // Appends the cells of one value to the columns. The first call also creates the columns.
-void add_row(const Measurement& measured, const Estimate& estimate, std::vector<Column>& columns) {
+void add_row(const Samples& measured, const Estimate& estimate, std::vector<SweepColumn>& columns) {
   std::size_t next = 0;
-  const auto add = [&](Column column, std::optional<Cell> cell) {
+  const auto add = [&](SweepColumn column, std::optional<Cell> cell) {
     if (next == columns.size()) columns.push_back(std::move(column));
     columns[next++].cells.push_back(cell);
   };
@@ -98,18 +98,18 @@ std::string replay_arguments(const Sweep& sweep) {
 
 }  // namespace
 
-bool Column::is_shown() const {
+bool SweepColumn::is_shown() const {
   return !heading.empty() &&
          std::ranges::any_of(cells, [](const auto& cell) { return cell.has_value(); });
 }
 
-std::string Column::format(double value) const {
+std::string SweepColumn::format(double value) const {
   if (unit == Unit::seconds) return value == 0 ? "0" : report::span(std::llround(value * 1e9));
   if (value < 100) return fmt::format("{:.3g}", value);
   return report::grouped(static_cast<std::uint64_t>(std::llround(value)));
 }
 
-std::string Column::text(std::size_t row) const {
+std::string SweepColumn::text(std::size_t row) const {
   const std::optional<Cell>& cell = cells[row];
   if (!cell) return "-";
   if (unit != Unit::rate) return (cell->is_lower_bound ? "> " : "") + format(cell->value);
@@ -117,18 +117,18 @@ std::string Column::text(std::size_t row) const {
   return fmt::format("{} ({}-{})", format(cell->value), format(cell->low), format(cell->high));
 }
 
-Table tabulate(const Sweep& sweep, std::string_view program) {
+SweepTable tabulate(const Sweep& sweep, std::string_view program) {
   HOLDFAST_CHECK(sweep.evidence.size() == sweep.parameter.values.size());
-  Table table;
-  Measurement all;
+  SweepTable table;
+  Samples all;
   std::vector<Estimate> estimates;
   std::uint64_t variant_runs = 0;
   for (std::size_t i = 0; i < sweep.evidence.size(); ++i) {
-    const Evidence& evidence = sweep.evidence[i];
+    const ValueRuns& evidence = sweep.evidence[i];
     estimates.push_back(estimate(sweep.boostings[i], evidence));
     add_row(evidence.plain, estimates.back(), table.columns);
     all.add(evidence.plain);
-    for (const Tally& tally : evidence.tallies) variant_runs += tally.violations.size();
+    for (const VariantRuns& tally : evidence.tallies) variant_runs += tally.violations.size();
   }
 
   // The subtitle lists the overrides that all values share.

@@ -19,7 +19,7 @@ struct Cell {
   bool is_lower_bound = false;
 };
 
-struct Column {
+struct SweepColumn {
   std::string_view key;      // The name in the CSV file.
   std::string_view heading;  // Empty for a column that appears only in the CSV file.
   std::string_view chart;    // The title of the column's chart, or empty for no chart.
@@ -32,22 +32,23 @@ struct Column {
   std::string text(std::size_t row) const;  // Returns, for example, "12.3 (8.1-17)" or "< 0.9".
 };
 
-struct Table {
+struct SweepTable {
   std::string title, subtitle;
   Parameter parameter;
-  std::vector<Column> columns;
+  std::vector<SweepColumn> columns;
   Findings findings;
   std::vector<std::string> notes;
 };
 
 // `program` is the name of the executable in suggested commands.
-Table tabulate(const Sweep& sweep, std::string_view program);
+SweepTable tabulate(const Sweep& sweep, std::string_view program);
 
-std::string render_text(const Table& table);
-std::string render_csv(const Table& table);
+std::string render_text(const SweepTable& table);
+std::string render_csv(const SweepTable& table);
 // Renders one test case, which fails unless a value meets the target.
-std::string render_junit(const Table& table, const model::Scenario& scenario, bool interrupted);
+std::string render_junit(const SweepTable& table, const model::Scenario& scenario,
+                         bool interrupted);
 // Renders a self-contained page with charts, the table and the scenario's text.
-std::string render_html(const Table& table, std::string_view scenario_text);
+std::string render_html(const SweepTable& table, std::string_view scenario_text);
 
 }  // namespace holdfast::sweep

@@ -16,7 +16,7 @@ using history::Kind;
 
 bool is_job(const Event& event) { return event.is(Kind::job_started, Kind::section_printed); }
 
-bool works_after(const Run& run, Nanos at) {
+bool works_after(const TappedRun& run, Nanos at) {
   return std::ranges::any_of(run.history.events,
                              [&](const Event& event) { return is_job(event) && event.at > at; });
 }
@@ -35,7 +35,8 @@ bool is_orphan(const history::History& history, const Span& key) {
 // Compares the orphan `key` with the same key in the `calm` run. If it has a TTL there, or
 // is a lock that is released, returns a lead. That is harm if the programs still asked for the key
 // after it should have been gone, and were refused or did no more work.
-std::optional<Conclusion> judge_orphan(const Run& run, const Run& calm, const Span& key) {
+std::optional<Conclusion> judge_orphan(const TappedRun& run, const TappedRun& calm,
+                                       const Span& key) {
   const auto usual = std::ranges::find_if(calm.traffic.spans, [&](const Span& one) {
     return one.key == key.key && one.begin == key.begin;
   });
@@ -75,8 +76,8 @@ std::optional<Conclusion> judge_orphan(const Run& run, const Run& calm, const Sp
 
 // Finds a stall: jobs ran regularly up to a fault, but not after the fault had healed and the lock
 // keys had expired, although they do run then without the fault.
-std::optional<Misuse> find_stall(const model::Scenario& scenario, const Run& run,
-                                 const std::function<Run()>& calm) {
+std::optional<Misuse> find_stall(const model::Scenario& scenario, const TappedRun& run,
+                                 const std::function<TappedRun()>& calm) {
   const auto& [history, traffic] = run;
   Nanos last_job = 0, last_fault = -1, jobs = 0;
   Nanos patience = 1'000'000'000;  // Clients wait about this long before they connect again.
@@ -120,8 +121,8 @@ Nanos healed_at(const model::Scenario& scenario, const history::History& history
   return healed;
 }
 
-std::vector<Conclusion> conclude(const model::Scenario& scenario, const Run& run,
-                                 const std::function<Run()>& calm) {
+std::vector<Conclusion> conclude(const model::Scenario& scenario, const TappedRun& run,
+                                 const std::function<TappedRun()>& calm) {
   const auto& [history, traffic] = run;
   bool had_faults = false, had_harm = false;
   std::set<history::TokenId> jobs;

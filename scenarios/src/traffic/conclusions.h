@@ -16,7 +16,7 @@ struct Conclusion {
   Misuse misuse;
 };
 
-struct Run {
+struct TappedRun {
   const history::History& history;
   const Traffic& traffic;
 };
@@ -24,8 +24,8 @@ struct Run {
 // Returns the suspicious uses of a lock (see find_leads()), the colliding requests if the run had
 // harm, and the stall if work stopped. `calm` returns the same seed's run without the faults that
 // begin after the start. It is called only to confirm a stall or a missing TTL.
-std::vector<Conclusion> conclude(const model::Scenario& scenario, const Run& run,
-                                 const std::function<Run()>& calm);
+std::vector<Conclusion> conclude(const model::Scenario& scenario, const TappedRun& run,
+                                 const std::function<TappedRun()>& calm);
 
 // Returns the time at which all faults that fired have ended, or kNever if one is permanent.
 // Permanent latency or a permanently wrong clock does not count.

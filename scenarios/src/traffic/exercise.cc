@@ -148,7 +148,7 @@ std::string describe_exercise(const Traffic& traffic) {
                          : " Of the requests, " + describe_responses(traffic.responses));
 }
 
-Idleness find_idleness(const model::Scenario& scenario, const Run& run) {
+Idleness find_idleness(const model::Scenario& scenario, const TappedRun& run) {
   const auto& [history, traffic] = run;
   const auto has_event = [&run](const auto& is_wanted) {
     return std::ranges::any_of(run.history.events, is_wanted);

@@ -16,6 +16,6 @@ struct Idleness {
   const model::ClientSpec* program = nullptr;  // The one to correct. Null if the run is a test.
   std::string reason = {};                     // Continues a sentence that begins with its name.
 };
-Idleness find_idleness(const model::Scenario& scenario, const Run& run);
+Idleness find_idleness(const model::Scenario& scenario, const TappedRun& run);
 
 }  // namespace holdfast::traffic

@@ -105,7 +105,7 @@ bool with_latency(const std::vector<std::unique_ptr<test::LiveServer>>& servers)
   live::Proxy proxy;
   ClientOptions five;
   for (const auto& server : servers) {
-    live::ProxyLink& link = proxy.open("link", server->by_port().port, live::Traffic::commands);
+    live::ProxyLink& link = proxy.open("link", server->by_port().port, live::Framing::commands);
     link.delay(live::Direction::to_client, std::chrono::milliseconds(1));
     five.nodes.push_back("127.0.0.1:" + std::to_string(link.port()));
   }

@@ -69,11 +69,11 @@ endforeach()
 add_test(NAME "mutants: scenarios.json lists exactly these mutants"
   COMMAND holdfast_unmutated named ${names})
 add_test(NAME "mutants: the search names a missing drift allowance"
-  COMMAND holdfast_mutant_no-drift-allowance explore 60)
+  COMMAND holdfast_mutant_no-drift-allowance search 60)
 set_tests_properties("mutants: the search names a missing drift allowance"
   PROPERTIES PASS_REGULAR_EXPRESSION "wrong-deadline")
 add_test(NAME "mutants: the search reaches a missing validity check"
-  COMMAND holdfast_mutant_validity-unchecked explore 4)
+  COMMAND holdfast_mutant_validity-unchecked search 4)
 set_tests_properties("mutants: the search reaches a missing validity check"
   PROPERTIES PASS_REGULAR_EXPRESSION "rules .validity")  # To the contract, it looks like a pause.
 get_property(tests DIRECTORY PROPERTY TESTS)

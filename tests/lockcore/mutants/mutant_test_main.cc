@@ -2,7 +2,7 @@
 //   caught NAME     With the mutant: each listed check must be violated in some run.
 //   silent NAME     Without it: none may be violated, unless the scenario expects that.
 //   named NAMES...  scenarios.json must list exactly these mutants.
-//   explore SECONDS [PROTOCOL]  Searches for a bug instead. See first_bug.h.
+//   search SECONDS [PROTOCOL]  Searches for a bug instead. See first_bug.h.
 #include <cstdint>
 #include <cstdio>
 #include <fstream>
@@ -152,9 +152,9 @@ int main(int argc, char** argv) {
   if (what == "named") return all_named(arguments.subspan(2)) ? 0 : 1;
   if (argc == 3 && what == "caught") return run_all(arguments[2], true) ? 0 : 1;
   if (argc == 3 && what == "silent") return run_all(arguments[2], false) ? 0 : 1;
-  if (argc >= 3 && what == "explore") {
+  if (argc >= 3 && what == "search") {
     return test::print_first_bug(std::stod(arguments[2]), argc > 3 ? arguments[3] : "") ? 0 : 1;
   }
-  fail("expected: caught NAME | silent NAME | named NAMES... | explore SECONDS [PROTOCOL]");
+  fail("expected: caught NAME | silent NAME | named NAMES... | search SECONDS [PROTOCOL]");
   return 2;
 }

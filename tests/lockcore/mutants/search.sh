@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: explore.sh [SECONDS [BUILD]]
+# Usage: search.sh [SECONDS [BUILD]]
 # Prints how soon the search finds each broken protocol (limit: 10 CPU seconds) and each mutant
 # (limit: SECONDS, default 60). BUILD is a folder in which holdfast_mutants is already built.
 # Fails if it misses a protocol, finds fewer than 29 mutants, or blames a correct lock.
@@ -20,7 +20,7 @@ fi
 row() {
   printf '%-37s' "$1"
   local code=0
-  "$build/tests/lockcore/mutants/holdfast_$2" explore "${@:3}" || code=$?
+  "$build/tests/lockcore/mutants/holdfast_$2" search "${@:3}" || code=$?
   if [ "$code" -gt 1 ]; then status=1; fi
   return "$code"
 }

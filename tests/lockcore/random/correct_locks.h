@@ -15,7 +15,7 @@ inline constexpr std::array kUnconditionalInvariants{
     check::Check::progress, check::Check::zombie_renewal, check::Check::key_left_behind,
     check::Check::non_owner_write, check::Check::loss_notification};
 
-// Runs `count` of explore's trials from number `first` on, each with an epilogue, on the servers
+// Runs `count` random trials from number `first` on, each with an epilogue, on the servers
 // and lock of `file`. Divides them evenly among TTLs from 1 s to 60 s. Outcome::violations has
 // those of kUnconditionalInvariants. The lock core's stricter `progress` rule may be voided by a
 // fault.

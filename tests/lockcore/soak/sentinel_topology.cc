@@ -47,9 +47,9 @@ class SentinelTopology final : public Topology {
         mesh_(proxy_, setup.folder) {
     const live::ServerBinary binary = live::find_server_binary();
     for (const auto& spec : scenario_.servers) {
-      mesh_.add_server(spec.name, live::Traffic::bytes);
+      mesh_.add_server(spec.name, live::Framing::bytes);
     }
-    for (const auto& name : scenario_.sentinels) mesh_.add_server(name, live::Traffic::commands);
+    for (const auto& name : scenario_.sentinels) mesh_.add_server(name, live::Framing::commands);
     for (const auto& spec : scenario_.servers) {
       for (const auto& other : scenario_.servers) {
         if (spec.name != other.name) mesh_.link(spec.name, other.name);

@@ -70,7 +70,7 @@ struct HiredisTestbed final : Testbed {
   }
   LiveServer redis;
   live::Proxy proxy;
-  live::ProxyLink& link = proxy.open("A>n1", redis.port(), live::Traffic::commands);
+  live::ProxyLink& link = proxy.open("A>n1", redis.port(), live::Framing::commands);
   EventLoop loop;
 };
 

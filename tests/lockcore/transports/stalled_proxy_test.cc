@@ -19,7 +19,7 @@ using namespace std::chrono_literals;
 struct StalledProxy : testing::Test {
   LiveServer redis;
   live::Proxy proxy;
-  live::ProxyLink& link = proxy.open("client>redis", redis.port(), live::Traffic::commands);
+  live::ProxyLink& link = proxy.open("client>redis", redis.port(), live::Framing::commands);
   Client client{{.nodes = {"127.0.0.1:" + std::to_string(link.port())}}};
   LockOptions options = relaxed_options();
 };

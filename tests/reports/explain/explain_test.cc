@@ -552,7 +552,7 @@ TEST(Explain, ReportsReadOutsideLock) {
 
 TEST(ExplainSentence, SumNamesTotalAndCrashedClient) {
   HistoryBuilder h = sample_history({"n1"}, "transfer");
-  history::Workload account;
+  history::DataChecks account;
   account.resource = h.resource("stock");
   account.checks = {"sum"};
   account.start = 100;

@@ -63,7 +63,7 @@ Sweep sweep_of(const char* text, const std::vector<Texts>& values, Budget budget
   return sweep;
 }
 
-std::vector<Evidence> gather(const Sweep& sweep) { return gather_evidence(sweep, {}); }
+std::vector<ValueRuns> gather(const Sweep& sweep) { return gather_evidence(sweep, {}); }
 
 Estimate estimate_first(const Sweep& sweep) {
   return estimate(sweep.boostings[0], gather(sweep)[0]);
@@ -122,7 +122,7 @@ TEST(Boosting, TrialOutlastsRareLongJobs) {
   for (int i = 1; i < 2000; ++i) jobs += R"(, "200ms")";
   const Sweep sweep =
       sweep_of(kWorkers, {{kWork + jobs + "]}", "faults.0.for=1s", server_crashes("24h")}});
-  const Trial trial = sweep.boostings[0].variants.at(1).trial.value();
+  const InjectedFault trial = sweep.boostings[0].variants.at(1).trial.value();
   EXPECT_GE(trial.warm_up, 20min);
   EXPECT_GE(trial.recovery, 20min);
 }
@@ -218,7 +218,7 @@ TEST(BoostingRefusal, ContradictingRunsLeaveTheBruteForceRate) {
   // The arguments are the violations in each of 50 runs.
   const auto estimate_from = [&](std::uint64_t plain, std::uint64_t background,
                                  std::uint64_t control) {
-    Evidence evidence;
+    ValueRuns evidence;
     evidence.plain.runs.assign(
         50, {.violations = plain, .checked = 1, .nanoseconds = 3'600'000'000'000});
     for (const std::uint64_t violations : {background, std::uint64_t{4}, control}) {
@@ -234,8 +234,8 @@ TEST(BoostingRefusal, ContradictingRunsLeaveTheBruteForceRate) {
 }
 
 // Returns 50 runs of an hour for each series, without a violation.
-Evidence clean_runs(const Boosting& boosting) {
-  Evidence evidence;
+ValueRuns clean_runs(const Boosting& boosting) {
+  ValueRuns evidence;
   evidence.plain.runs.assign(50, {.checked = 1, .nanoseconds = 3'600'000'000'000});
   evidence.tallies.assign(boosting.variants.size(), {std::vector<std::uint64_t>(50)});
   return evidence;
@@ -258,13 +258,13 @@ TEST(BoostingRefusal, ShortPausesThatAddUpAreNotLeftOut) {
 
 TEST(BoostingRefusal, InterruptedSweepSaysThatItStopped) {
   const Sweep sweep = sweep_of(kWorkers, {{}});
-  const Evidence none = gather_evidence(sweep, {.should_stop = [] { return true; }})[0];
+  const ValueRuns none = gather_evidence(sweep, {.should_stop = [] { return true; }})[0];
   EXPECT_THAT(estimate(sweep.boostings[0], none).refusal, HasSubstr("the sweep stopped"));
 }
 
 TEST(TargetDoubt, DiscardedRunsStillCount) {
   const Sweep sweep = sweep_of(kWorkers, {{}});
-  Evidence evidence = clean_runs(sweep.boostings[0]);
+  ValueRuns evidence = clean_runs(sweep.boostings[0]);
   evidence.plain.firings[1] = kFewestFirings;
   evidence.tallies[1].violations.assign(50, 40);
   const Estimate result = estimate(sweep.boostings[0], evidence);
@@ -294,7 +294,7 @@ TEST(SweepBudget, GoesToTheValuesThatAreNotSettled) {
   const Texts never{"until=1m", "faults.0.for=1ms"};
   Sweep sweep = sweep_of(kWorkers, {frequent, never}, {Budget::Unit::runs, 400});
   sweep.target = 1;
-  const std::vector<Evidence> evidence = gather(sweep);
+  const std::vector<ValueRuns> evidence = gather(sweep);
   EXPECT_EQ(evidence[0].plain.runs.size() + evidence[1].plain.runs.size(), 400U);
   EXPECT_LT(evidence[0].plain.runs.size(), 60U);
 
@@ -337,7 +337,7 @@ class BoostedAccuracyOf : public testing::TestWithParam<Comparison> {};
 // The difference must be within three standard errors, each a quarter of its interval.
 TEST_P(BoostedAccuracyOf, AgreesWithBruteForce) {
   const Sweep sweep = sweep_of(kWorkers, {GetParam().assignments}, seeds(GetParam().boosted_runs));
-  Evidence evidence = gather(sweep)[0];
+  ValueRuns evidence = gather(sweep)[0];
   const Estimate result = estimate(sweep.boostings[0], evidence);
   ASSERT_TRUE(result.is_boosted()) << result.refusal;
   const Rate boosted = result.per_day.value();

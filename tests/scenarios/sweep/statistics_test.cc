@@ -9,7 +9,7 @@ namespace {
 
 // Spreads the events evenly over the runs, which gives the interval for independent events.
 Rate poisson_rate(double events, double exposure) {
-  return estimate_rate(std::vector<Observation>(10, {events / 10, exposure / 10})).value();
+  return estimate_rate(std::vector<EventCount>(10, {events / 10, exposure / 10})).value();
 }
 
 int covers(const Rate& rate, double truth) {
@@ -24,15 +24,15 @@ TEST(RateInterval, MatchesExactPoissonLimits) {
 }
 
 TEST(RateInterval, OneBurstIsAsUncertainAsOneEvent) {
-  std::vector<Observation> runs(1000, {0, 0.001});
+  std::vector<EventCount> runs(1000, {0, 0.001});
   runs[7].events = 100;
   EXPECT_NEAR(estimate_rate(runs)->low, 100 * poisson_rate(1, 1).low, 0.1);
   EXPECT_NEAR(estimate_rate(runs)->high, 100 * poisson_rate(1, 1).high, 1);
 }
 
 TEST(RateInterval, SumAllowsForAnEventInATermWithoutAny) {
-  const std::vector<Observation> precise(10, {100, 1000});
-  const std::vector<Observation> barely_tested(10, {0, 0.1});
+  const std::vector<EventCount> precise(10, {100, 1000});
+  const std::vector<EventCount> barely_tested(10, {0, 0.1});
   const Rate sum = estimate_sum({precise, barely_tested}).value();
   EXPECT_DOUBLE_EQ(sum.estimate, 0.1);
   EXPECT_NEAR(sum.high, 0.1 + 3.689, 0.05);
@@ -47,8 +47,8 @@ TEST(RateInterval, CoversBurstsOfVaryingSize) {
   sim::Random random(1, sim::Purpose::faults);
   int covered = 0;
   for (int repeat = 0; repeat < 1000; ++repeat) {
-    std::vector<Observation> runs(100, {0, 1});
-    for (Observation& run : runs) {
+    std::vector<EventCount> runs(100, {0, 1});
+    for (EventCount& run : runs) {
       if (!random.chance(100'000)) continue;
       while (random.chance(900'000)) ++run.events;  // Geometric, with mean 9.
     }
@@ -66,7 +66,7 @@ TEST(ClosedForm, IntervalCoversRateOfOutlivedLeases) {
   const double probability = std::exp(-2.0);
   int per_million = 0, per_day = 0, doubled = 0;
   for (std::uint64_t repeat = 0; repeat < 100; ++repeat) {
-    const Measurement measured = measure(scenario, 100, repeat * 100);
+    const Samples measured = measure(scenario, 100, repeat * 100);
     per_million += covers(measured.violations_per_million().value(), probability / 2 * 1e6);
     per_day += covers(measured.violations_per_day().value(), probability / 4 * 86'400);
     doubled += covers(measured.violations_per_million().value(), probability * 1e6);
@@ -88,10 +88,10 @@ TEST(ClosedForm, IntervalCoversCorrelatedViolations) {
   constexpr double kTruth = 0.25 * 10 / 20 * 1e6;
   int covered = 0, covered_if_independent = 0;
   for (std::uint64_t repeat = 0; repeat < 100; ++repeat) {
-    const Measurement measured = measure(scenario, 20, repeat * 20);
+    const Samples measured = measure(scenario, 20, repeat * 20);
     covered += covers(measured.violations_per_million().value(), kTruth);
     covered_if_independent +=
-        covers(poisson_rate(measured.total(&Measurement::Run::violations), 400e-6), kTruth);
+        covers(poisson_rate(measured.total(&Samples::Run::violations), 400e-6), kTruth);
   }
   std::printf("covered in %d of 100 repeats; Poisson: %d\n", covered, covered_if_independent);
   EXPECT_GE(covered, 90);

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "scenarios/src/sweep/measurement.h"
+#include "scenarios/src/sweep/samples.h"
 #include "tests/scenarios/model/format_testing.h"
 
 namespace holdfast::sweep {
@@ -16,10 +16,10 @@ inline model::Scenario scenario_with(const std::string& keys,
                             servers + "," + keys + "}");
 }
 
-inline Measurement measure(const model::Scenario& scenario, std::uint64_t runs,
-                           std::uint64_t first_seed = 1) {
+inline Samples measure(const model::Scenario& scenario, std::uint64_t runs,
+                       std::uint64_t first_seed = 1) {
   simulated::SimRun simulator(scenario);
-  Measurement measurement;
+  Samples measurement;
   for (std::uint64_t i = 0; i < runs; ++i) {
     measurement.measure(simulator, simulator.run(first_seed + i), check::Check::mutual_exclusion);
   }

@@ -195,7 +195,7 @@ class RowMeter {
   void try_whole_job(const FaultForm& no_fault, Duration length) {
     const WitnessPtr alone =
         run(stage_.scenario_of({.form = &no_fault, .job = length}), plan::kTrialSeed, {});
-    const auto is_whole = [&](const Hold& hold) {
+    const auto is_whole = [&](const CriticalSection& hold) {
       return hold.end - hold.begin >= length && (hold.has_written || !stage_.parts.resource);
     };
     if (std::ranges::any_of(alone->seen.holds_of_a, is_whole)) return;

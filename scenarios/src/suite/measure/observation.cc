@@ -79,8 +79,8 @@ void add_rivals(const Stage& stage, const Record& record, Duration size, Observa
   if (const auto late = first_late_command(record, size)) add_before(*late);
 }
 
-std::vector<Hold> holds_of(const Record& record, const std::string& client) {
-  std::vector<Hold> holds;
+std::vector<CriticalSection> holds_of(const Record& record, const std::string& client) {
+  std::vector<CriticalSection> holds;
   for (const check::GrantIndex index : record.acquired) {
     const Grant& grant = record.grants[index];
     if (record.actor(grant.actor) != client) continue;

@@ -12,7 +12,7 @@
 namespace holdfast::suite {
 
 // A critical section.
-struct Hold {
+struct CriticalSection {
   Duration begin{}, end{};
   bool has_written = false;  // The resource has accepted its write.
 };
@@ -24,7 +24,7 @@ struct Observation {
   bool had_effect = false;   // The run has no fault, or a fault took effect.
   bool has_promotion = false;
   bool has_ordered_tokens = true;  // The property token-order was not violated.
-  std::vector<Hold> holds_of_a = {};
+  std::vector<CriticalSection> holds_of_a = {};
 
   // If there were two holders: for how long the first had been alone, and for how long it stayed.
   Duration before_overlap{}, after_overlap{};

@@ -34,7 +34,7 @@ report::ScenarioResult finding_result(const ExplainedExample& example) {
 }
 
 // Returns the details of a failing row, and what has changed, one per line.
-std::string failure_text(const Exploration& search, const TableRow& row) {
+std::string failure_text(const TestResult& search, const TableRow& row) {
   std::string text;
   for (const Detail& one : failure_details(search, row)) {
     text += fmt::format("{}: {}\n", one.label, one.text);
@@ -43,14 +43,14 @@ std::string failure_text(const Exploration& search, const TableRow& row) {
 }
 
 // Returns the limit of a failing row and its figures, in one line.
-std::string failure_summary(const Exploration& search, const TableRow& row) {
+std::string failure_summary(const TestResult& search, const TableRow& row) {
   const Detail limit = failure_details(search, row).front();
   return fmt::format("{}: {}. Now: {}.", report::capitalized(limit.label), limit.text,
                      figures_text(row.measured.figures));
 }
 
 // Adds each row of the search's table as the result of a scenario, or as a skipped one.
-void add_rows(const Exploration& search, report::Report& all) {
+void add_rows(const TestResult& search, report::Report& all) {
   for (const TableRow& row : search.table->rows) {
     const std::string name = search.name + ": " + row.name();
     if (!row.measured.figures && !search.fails(row)) {
@@ -73,9 +73,9 @@ void add_rows(const Exploration& search, report::Report& all) {
 
 // Returns each search, row and finding as the result of a scenario, which is met unless it fails
 // the command.
-report::Report as_report(const std::vector<Exploration>& explorations) {
+report::Report as_report(const std::vector<TestResult>& results) {
   report::Report all;
-  for (const Exploration& one : explorations) {
+  for (const TestResult& one : results) {
     report::ScenarioResult& search = all.scenarios.emplace_back();
     search.name = one.name;
     search.file = one.file;
@@ -111,12 +111,12 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
 }
 
 // Returns the tables, what got worse, and the findings, for a pull request.
-std::string render_test_markdown(const std::vector<Exploration>& explorations) {
+std::string render_test_markdown(const std::vector<TestResult>& results) {
   const auto md = [](const std::string& text) {
     return report::escape_markdown(report::without_local_paths(text));
   };
   std::string verdicts, details;
-  for (const Exploration& one : explorations) {
+  for (const TestResult& one : results) {
     const bool has_passed = one.has_passed() && !one.was_interrupted;
     verdicts += fmt::format("- **{}** {}: {}.\n", has_passed ? "passed" : "failed", md(one.name),
                             md(one.headline()));
@@ -148,8 +148,7 @@ std::string render_test_markdown(const std::vector<Exploration>& explorations) {
       details += "\n";
     }
   }
-  return fmt::format("# Holdfast test\n\n{}\n{}{}", verdicts, tables_as_markdown(explorations),
-                     details);
+  return fmt::format("# Holdfast test\n\n{}\n{}{}", verdicts, tables_as_markdown(results), details);
 }
 
 Json seconds_json(Duration figure) {
@@ -186,7 +185,7 @@ Json table_json(const Table& table) {
 
 // Returns the GitHub workflow commands that mark the line of each failing finding, or else its lock
 // file. A failing row marks the lock file.
-std::string render_annotations(const std::vector<Exploration>& explorations) {
+std::string render_annotations(const std::vector<TestResult>& results) {
   const auto encoded = [](const std::string& text, std::string_view reserved) {
     std::string out;
     for (const char c : report::escape_terminal(text)) {
@@ -196,7 +195,7 @@ std::string render_annotations(const std::vector<Exploration>& explorations) {
   };
 
   std::string text;
-  for (const Exploration& one : explorations) {
+  for (const TestResult& one : results) {
     for (const ExplainedExample& example : one.findings) {
       if (!example.fails) continue;
       const report::SourceLocation& location = example.run.location;
@@ -222,7 +221,7 @@ std::string render_annotations(const std::vector<Exploration>& explorations) {
 }
 
 // Returns the searches and their findings for other programs. reports.md lists the keys.
-std::string render_findings_json(const std::vector<Exploration>& explorations) {
+std::string render_findings_json(const std::vector<TestResult>& results) {
   const auto describe = [](const check::Finding& one) {
     return Json{
         {"label", name(one.label())},
@@ -234,7 +233,7 @@ std::string render_findings_json(const std::vector<Exploration>& explorations) {
   };
 
   Json searches = Json::array();
-  for (const Exploration& one : explorations) {
+  for (const TestResult& one : results) {
     Json findings = Json::array();
     for (const ExplainedExample& example : one.findings) {
       Json entry = {{"name", report::valid_utf8(example.name)}, {"first_run", example.first_run}};
@@ -262,7 +261,7 @@ std::string render_findings_json(const std::vector<Exploration>& explorations) {
   return Json{{"holdfast_findings", 1}, {"searches", searches}}.dump(1) + "\n";
 }
 
-void add_evidence_pages(const Exploration& search, std::map<std::string, std::string>& pages) {
+void add_evidence_pages(const TestResult& search, std::map<std::string, std::string>& pages) {
   for (const TableRow& row : search.table->rows) {
     for (const CellEvidence& evidence : row.evidence) {
       report::ScenarioResult shown;
@@ -279,14 +278,14 @@ void add_evidence_pages(const Exploration& search, std::map<std::string, std::st
 
 }  // namespace
 
-std::map<std::string, std::string> render_pages(const std::vector<Exploration>& explorations) {
-  std::map<std::string, std::string> pages{{"junit.xml", render_junit(as_report(explorations))},
-                                           {"report.md", render_test_markdown(explorations)},
-                                           {"findings.json", render_findings_json(explorations)},
-                                           {"annotations.txt", render_annotations(explorations)}};
+std::map<std::string, std::string> render_pages(const std::vector<TestResult>& results) {
+  std::map<std::string, std::string> pages{{"junit.xml", render_junit(as_report(results))},
+                                           {"report.md", render_test_markdown(results)},
+                                           {"findings.json", render_findings_json(results)},
+                                           {"annotations.txt", render_annotations(results)}};
 
-  pages["index.html"] = render_search_page(explorations);
-  for (const Exploration& one : explorations) {
+  pages["index.html"] = render_search_page(results);
+  for (const TestResult& one : results) {
     for (const ExplainedExample& example : one.findings) {
       if (!example.is_explained) continue;
       const report::ScenarioResult shown = finding_result(example);

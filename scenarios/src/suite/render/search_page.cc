@@ -51,7 +51,7 @@ report::Html site_cell(const PlannedRun* run) {
 }
 
 // Returns a table with a row for each site, and a column for each fault.
-report::Html site_table(const Exploration& search) {
+report::Html site_table(const TestResult& search) {
   std::vector<std::string> sites, faults;
   for (const PlannedRun& one : search.result.planned) {
     if (one.site.empty()) continue;
@@ -76,10 +76,10 @@ report::Html site_table(const Exploration& search) {
                       search.name, head, body);
 }
 
-bool is_green(const Exploration& search) { return search.has_passed() && !search.was_interrupted; }
+bool is_green(const TestResult& search) { return search.has_passed() && !search.was_interrupted; }
 
 // Returns the reasons for a file's verdict, and the settings that have changed.
-report::Html verdict_lines(const Exploration& search, bool is_single) {
+report::Html verdict_lines(const TestResult& search, bool is_single) {
   report::Html file;
   if (!is_single) {
     const report::Html badge = is_green(search) ? report::html_badge("good", "passed")
@@ -94,11 +94,11 @@ report::Html verdict_lines(const Exploration& search, bool is_single) {
 
 }  // namespace
 
-std::string render_search_page(const std::vector<Exploration>& explorations) {
-  const bool is_single = explorations.size() == 1;
+std::string render_search_page(const std::vector<TestResult>& results) {
+  const bool is_single = results.size() == 1;
   report::HtmlFields fields{{"failing", {}}, {"passing", {}},  {"limits", {}}, {"coverage", {}},
                             {"sites", {}},   {"verdicts", {}}, {"tables", {}}};
-  for (const Exploration& one : explorations) {
+  for (const TestResult& one : results) {
     if (!is_single) fields["coverage"] += "\n" + one.name + ": " + one.headline() + "\n";
     fields["coverage"] += render_coverage(one.result);
     fields["sites"] += site_table(one);
@@ -113,10 +113,9 @@ std::string render_search_page(const std::vector<Exploration>& explorations) {
     }
   }
 
-  const std::string name =
-      is_single ? explorations[0].name : report::counted(explorations.size(), "file");
+  const std::string name = is_single ? results[0].name : report::counted(results.size(), "file");
   fields["name"] = name;
-  const bool has_passed = std::ranges::all_of(explorations, is_green);
+  const bool has_passed = std::ranges::all_of(results, is_green);
   fields["tone"] = has_passed ? "good" : "bad";
   fields["verdict"] = has_passed ? "Passed" : "Failed";
   return report::html_page(name + ": test", "search.html", fields);

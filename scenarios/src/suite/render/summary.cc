@@ -162,7 +162,7 @@ std::string heading(const ExplainedExample& example) {
          (finding.is_bug() || check::info(finding.check).is_felt ? " causes " + example.harm : "");
 }
 
-std::string render_overview(const Exploration& search, bool is_verbose) {
+std::string render_overview(const TestResult& search, bool is_verbose) {
   std::string text = is_verbose ? render_coverage(search.result) : brief_coverage(search.result);
 
   if (search.lacks_watchdog) {
@@ -248,11 +248,11 @@ std::string render_worse_finding(const ExplainedExample& example) {
          row("result", example.run.explanation.summary.headline) + replay_rows(example);
 }
 
-std::string render_tables(const std::vector<Exploration>& explorations) {
-  std::string text = tables_for_terminal(explorations);
-  for (const Exploration& one : explorations) {
+std::string render_tables(const std::vector<TestResult>& results) {
+  std::string text = tables_for_terminal(results);
+  for (const TestResult& one : results) {
     if (!one.table) continue;
-    const std::string of_file = explorations.size() > 1 ? " in " + one.file : "";
+    const std::string of_file = results.size() > 1 ? " in " + one.file : "";
     text += render_live_results(*one.table, of_file);
 
     for (const TableRow& failing : one.table->rows) {

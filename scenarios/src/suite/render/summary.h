@@ -5,13 +5,13 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/src/suite/exploration.h"
+#include "scenarios/src/suite/test_result.h"
 
 namespace holdfast::suite {
 
 // Returns what was covered, one line for each finding that does not fail, and one for all design
 // limits. If `is_verbose`, has the whole coverage and omits the findings.
-std::string render_overview(const Exploration& search, bool is_verbose);
+std::string render_overview(const TestResult& search, bool is_verbose);
 
 // Describes a finding for a terminal: its harm, the code, the faults that it needs, and the remedy.
 std::string render_finding(const ExplainedExample& example);
@@ -21,7 +21,7 @@ std::string render_worse_finding(const ExplainedExample& example);
 
 // Returns the tables for a terminal, followed by their results on real Redis, and by how they
 // differ from their baselines.
-std::string render_tables(const std::vector<Exploration>& explorations);
+std::string render_tables(const std::vector<TestResult>& results);
 
 // States what the search covered.
 std::string render_coverage(const SearchResult& result);
@@ -35,11 +35,11 @@ std::string fixes_text(const ExplainedExample& example);
 
 // Returns a page that leads with each failing finding and its code, and folds everything else. It
 // links to NAME.html for each explained finding.
-std::string render_search_page(const std::vector<Exploration>& explorations);
+std::string render_search_page(const std::vector<TestResult>& results);
 
 // Returns index.html, a page for each explained finding and each piece of evidence, junit.xml,
 // report.md, findings.json and annotations.txt, by file name. The last has a GitHub workflow
 // command for each failing finding and row.
-std::map<std::string, std::string> render_pages(const std::vector<Exploration>& explorations);
+std::map<std::string, std::string> render_pages(const std::vector<TestResult>& results);
 
 }  // namespace holdfast::suite

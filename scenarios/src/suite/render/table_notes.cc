@@ -55,7 +55,7 @@ std::string changed_rows_text(const Table& table, Change change) {
   return report::listed(parts);
 }
 
-void add_comparison(const Exploration& search, std::vector<std::string>& notes) {
+void add_comparison(const TestResult& search, std::vector<std::string>& notes) {
   const Table& table = *search.table;
   const std::string better = changed_rows_text(table, Change::better);
   const std::string worse = changed_rows_text(table, Change::worse);
@@ -101,7 +101,7 @@ std::vector<const CellEvidence*> leading_evidence(const TableRow& row) {
   return runs;
 }
 
-std::vector<Detail> failure_details(const Exploration& search, const TableRow& row) {
+std::vector<Detail> failure_details(const TestResult& search, const TableRow& row) {
   std::vector<Detail> details;
   if (row.misses_requirement()) details.push_back({"required", missed_text(*search.table, row)});
   if (row.regresses()) details.push_back({"before", figures_text(row.before)});
@@ -131,7 +131,7 @@ std::string changed_settings_text(const Table& table) {
   return is_same ? "" : "No setting or version has changed since the baseline.";
 }
 
-std::vector<std::string> table_notes(const Exploration& search) {
+std::vector<std::string> table_notes(const TestResult& search) {
   const Table& table = *search.table;
   std::vector<std::string> notes;
   if (const std::string sizes = tried_sizes_text(table); !sizes.empty()) notes.push_back(sizes);

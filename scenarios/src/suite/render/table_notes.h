@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "scenarios/src/suite/exploration.h"
+#include "scenarios/src/suite/test_result.h"
 
 namespace holdfast::suite {
 
@@ -22,7 +22,7 @@ std::string failure_heading(const TableRow& row);
 
 // Explains a row that fails: its limit, its figures, the runs that show them, the replay, and a fix
 // if one was found.
-std::vector<Detail> failure_details(const Exploration& search, const TableRow& row);
+std::vector<Detail> failure_details(const TestResult& search, const TableRow& row);
 
 // Returns the evidence that a reader of the row needs: that of its failing cells, or else that of
 // its first cell.
@@ -32,6 +32,6 @@ std::vector<const CellEvidence*> leading_evidence(const TableRow& row);
 std::string changed_settings_text(const Table& table);
 
 // Returns the other sentences about the table as a whole: what was assumed, tried and compared.
-std::vector<std::string> table_notes(const Exploration& search);
+std::vector<std::string> table_notes(const TestResult& search);
 
 }  // namespace holdfast::suite

@@ -78,7 +78,7 @@ const char* tone_of(const TableRow& row, Column column) {
   return figures.data == Data::fenced ? "warn" : "bad";
 }
 
-Html cell(const Exploration& search, const TableRow& row, Column column) {
+Html cell(const TestResult& search, const TableRow& row, Column column) {
   const Table& table = *search.table;
   std::string text = cell_text(row, column);
   if (text.empty()) return html("<td></td>");
@@ -96,7 +96,7 @@ Html cell(const Exploration& search, const TableRow& row, Column column) {
 
 }  // namespace
 
-Html table_card(const Exploration& search) {
+Html table_card(const TestResult& search) {
   const Table& table = *search.table;
   Html rows, notes;
   for (const TableRow& row : table.rows) {
@@ -118,7 +118,7 @@ Html table_card(const Exploration& search) {
                      {"notes", notes}});
 }
 
-Html failing_row_cards(const Exploration& search) {
+Html failing_row_cards(const TestResult& search) {
   Html cards;
   for (const TableRow& row : search.table->rows) {
     if (!search.fails(row)) continue;
@@ -135,7 +135,7 @@ Html failing_row_cards(const Exploration& search) {
   return cards;
 }
 
-std::string page_name(const Exploration& search, const CellEvidence& evidence) {
+std::string page_name(const TestResult& search, const CellEvidence& evidence) {
   return search.output_name + "." + evidence.name;
 }
 

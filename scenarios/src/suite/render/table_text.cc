@@ -52,16 +52,16 @@ Lines aligned_lines(const Table& table, const std::set<Row>& rows) {
 }
 
 // Returns the lines of tables that stand side by side.
-Lines side_by_side(const std::vector<const Exploration*>& searches) {
+Lines side_by_side(const std::vector<const TestResult*>& searches) {
   std::set<Row> rows;
-  for (const Exploration* one : searches) {
+  for (const TestResult* one : searches) {
     for (const TableRow& row : one->table->rows) rows.insert(row.id);
   }
 
   Lines names{"", ""}, lines;
   for (const Row id : rows) names.emplace_back(info(id).name);
   append_column(names, lines);
-  for (const Exploration* one : searches) {
+  for (const TestResult* one : searches) {
     Lines table = aligned_lines(*one->table, rows);
     table.insert(table.begin(), report::escape_terminal(table_title(*one)));
     append_column(table, lines);
@@ -76,7 +76,7 @@ std::string seconds_text(Duration figure) {
   return fmt::format("{} s", std::chrono::duration<double>(figure).count());
 }
 
-std::string table_title(const Exploration& search) {
+std::string table_title(const TestResult& search) {
   return fmt::format("{}: jobs of up to {}, TTL {}", search.file,
                      seconds_text(search.table->job.length), seconds_text(search.table->ttl));
 }
@@ -155,12 +155,12 @@ std::string tried_sizes_text(const Table& table) {
   return sizes.empty() ? "" : fmt::format(R"("yes" was tried with {}.)", report::listed(sizes));
 }
 
-std::string tables_for_terminal(const std::vector<Exploration>& explorations) {
+std::string tables_for_terminal(const std::vector<TestResult>& results) {
   constexpr std::size_t kWidestLine = 120;
-  std::vector<std::vector<const Exploration*>> blocks;
-  for (const Exploration& one : explorations) {
+  std::vector<std::vector<const TestResult*>> blocks;
+  for (const TestResult& one : results) {
     if (!one.table) continue;
-    const auto has_room = [&](std::vector<const Exploration*> block) {
+    const auto has_room = [&](std::vector<const TestResult*> block) {
       block.push_back(&one);
       return block.front()->table->job.length == one.table->job.length &&
              report::width(side_by_side(block).front()) <= kWidestLine;
@@ -179,9 +179,9 @@ std::string tables_for_terminal(const std::vector<Exploration>& explorations) {
   return text;
 }
 
-std::string tables_as_markdown(const std::vector<Exploration>& explorations) {
+std::string tables_as_markdown(const std::vector<TestResult>& results) {
   std::string text;
-  for (const Exploration& one : explorations) {
+  for (const TestResult& one : results) {
     if (!one.table) continue;
     const std::string title = report::without_local_paths(table_title(one));
     text += fmt::format("## {}\n\n| fault |", report::escape_markdown(title));

@@ -4,14 +4,14 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/src/suite/exploration.h"
+#include "scenarios/src/suite/test_result.h"
 
 namespace holdfast::suite {
 
 // Formats a figure in seconds, whatever its size: "0.3 s", "1800 s" or "for ever".
 std::string seconds_text(Duration figure);
 // Returns "stock.json: jobs of up to 5 s, TTL 30 s". `search` must have a table.
-std::string table_title(const Exploration& search);
+std::string table_title(const TestResult& search);
 std::string column_title(const Table& table, Column column);
 // Returns "up to 25 s", "data damaged" or "0.3 s -> 30 s". The text may be empty.
 std::string cell_text(const TableRow& row, Column column);
@@ -24,7 +24,7 @@ std::string tried_sizes_text(const Table& table);
 
 // Both return "" if no search has a table. In a terminal, tables with the same job stand side by
 // side.
-std::string tables_for_terminal(const std::vector<Exploration>& explorations);
-std::string tables_as_markdown(const std::vector<Exploration>& explorations);
+std::string tables_for_terminal(const std::vector<TestResult>& results);
+std::string tables_as_markdown(const std::vector<TestResult>& results);
 
 }  // namespace holdfast::suite

@@ -138,7 +138,7 @@ struct LiveInjector::Mechanism {
     }
 
     const os::FaultEvidence evidence = update_link();
-    faults::Observation seen{.at = evidence.begun};
+    faults::ChangeDetails seen{.at = evidence.begun};
     if (const std::string replica = injector.replica_on(fault); !replica.empty()) {
       seen.replica = replica == fault.target ? fault.target_node : fault.peer_node;
     }

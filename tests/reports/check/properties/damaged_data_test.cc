@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::uint8_t kWrite = 3;
 
-HistoryBuilder declared(history::Workload workload) {
+HistoryBuilder declared(history::DataChecks workload) {
   HistoryBuilder h;
   workload.resource = h.resource("stock");
   h.setup().workloads.push_back(workload);

@@ -25,7 +25,7 @@ struct LinkedServer {
   test::Servers servers;
   std::unique_ptr<RedisProcess> redis = servers.start("n1");
   Proxy proxy;
-  ProxyLink& link = proxy.open("A-n1", redis->port(), Traffic::commands);
+  ProxyLink& link = proxy.open("A-n1", redis->port(), Framing::commands);
   CommandConnection client{"127.0.0.1", link.port()};
 
   std::optional<Reply> call(const Command& command, Duration timeout = kLongTimeout) {
@@ -178,7 +178,7 @@ TEST(Proxy, HeldHandshakeLetsNoRequestThrough) {
 TEST(Proxy, PortCanLeadToAnotherLinkWhileOpenConnectionsStay) {
   LinkedServer fixture;
   const auto other = fixture.servers.start("n2");
-  ProxyLink& second = fixture.proxy.open("second", other->port(), Traffic::commands);
+  ProxyLink& second = fixture.proxy.open("second", other->port(), Framing::commands);
   ASSERT_TRUE(fixture.call({"SET", "k", "first"}));
   ASSERT_TRUE(other->call({"SET", "k", "second"}).is_ok());
   fixture.link.lead_to(second);
@@ -229,7 +229,7 @@ TEST(Proxy, AHeldReplicationLinkLosesTheLockWhenTheMasterDies) {
   test::Servers servers;
   const auto master = servers.start("n1");
   Proxy proxy;
-  ProxyLink& link = proxy.open("n1r-n1", master->port(), Traffic::bytes);
+  ProxyLink& link = proxy.open("n1r-n1", master->port(), Framing::bytes);
   RedisOptions options = servers.options("n1r");
   options.replica_of = MasterAddress{"127.0.0.1", link.port()};
   const auto replica = servers.start(options);
@@ -254,7 +254,7 @@ TEST(Proxy, AnUndisturbedReplicationLinkKeepsTheLock) {
   test::Servers servers;
   const auto master = servers.start("n1");
   Proxy proxy;
-  ProxyLink& link = proxy.open("n1r-n1", master->port(), Traffic::bytes);
+  ProxyLink& link = proxy.open("n1r-n1", master->port(), Framing::bytes);
   RedisOptions options = servers.options("n1r");
   options.replica_of = MasterAddress{"127.0.0.1", link.port()};
   const auto replica = servers.start(options);

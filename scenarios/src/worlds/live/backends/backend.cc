@@ -42,7 +42,7 @@ ProxyLink& Backend::link(const std::string& client, const std::string& server) {
 ProxyLink& Backend::replication_link(const std::string& replica, const std::string& master) {
   ProxyLink*& opened = replication_[{replica, master}];
   if (opened == nullptr) {
-    opened = &proxy_->open(replica + "->" + master, server(master).port(), Traffic::bytes);
+    opened = &proxy_->open(replica + "->" + master, server(master).port(), Framing::bytes);
   }
   return *opened;
 }

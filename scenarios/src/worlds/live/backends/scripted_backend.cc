@@ -180,7 +180,7 @@ class ScriptedBackend final : public Backend {
 
  private:
   ProxyLink& open_link(const std::string& from, const std::string& to) {
-    return proxy_->open(from + "->" + to, server(to).port(), Traffic::bytes);
+    return proxy_->open(from + "->" + to, server(to).port(), Framing::bytes);
   }
 
   // Creates the servers and the environment variables of their scripts, without starting them.

@@ -6,7 +6,7 @@
 
 namespace holdfast::live {
 
-void Mesh::add_server(const std::string& name, Traffic outgoing, bool has_cluster_bus) {
+void Mesh::add_server(const std::string& name, Framing outgoing, bool has_cluster_bus) {
   Member& made = members_[name];
   made.host = std::make_unique<HostShim>(folder_ / (name + ".host"));
   std::vector<std::uint16_t> ports = {made.port.port()};

@@ -23,7 +23,7 @@ class Mesh {
       : proxy_(proxy), folder_(std::move(folder)), network_(proxy) {}
 
   // Adds a server and reserves its port. `outgoing` is the traffic on its outgoing connections.
-  void add_server(const std::string& name, Traffic outgoing, bool has_cluster_bus = false);
+  void add_server(const std::string& name, Framing outgoing, bool has_cluster_bus = false);
   void link_all() { network_.link_all(); }  // Call after all servers have been added.
   // Returns a new client's link to each server, by name. These links use the servers' ports on a
   // loopback address of the client's own, which replaces 127.0.0.1 in the addresses that it

@@ -5,7 +5,7 @@
 namespace holdfast::live {
 
 void Network::add(std::string_view name, HostShim& host, std::vector<std::uint16_t> ports,
-                  Traffic outgoing) {
+                  Framing outgoing) {
   nodes_[std::string(name)] = {&host, std::move(ports), outgoing};
 }
 

@@ -19,7 +19,7 @@ class Network {
   // Adds a process that listens on `ports`, if any. `outgoing` is the traffic on its
   // outgoing connections. `host` must outlive the process's connections.
   void add(std::string_view name, HostShim& host, std::vector<std::uint16_t> ports,
-           Traffic outgoing = Traffic::bytes);
+           Framing outgoing = Framing::bytes);
   // Returns the link from `from` to the first port of `to`, creating it if necessary. Both
   // processes must have been added.
   ProxyLink& link(std::string_view from, std::string_view to);
@@ -33,7 +33,7 @@ class Network {
   struct Node {
     HostShim* host = nullptr;
     std::vector<std::uint16_t> ports;
-    Traffic outgoing = Traffic::bytes;
+    Framing outgoing = Framing::bytes;
   };
   struct Route {
     std::string from, to;

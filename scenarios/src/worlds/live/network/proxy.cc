@@ -28,7 +28,7 @@ using namespace std::chrono_literals;
 // the set, because a pipe that closes removes itself from it.
 class Link final : public ProxyLink {
  public:
-  Link(util::UvLoop& core, std::string name, const SocketAddress& target, Traffic carries,
+  Link(util::UvLoop& core, std::string name, const SocketAddress& target, Framing carries,
        HostAlias alias = {})
       : core_(core), name_(std::move(name)) {
     state_.core = &core;
@@ -336,14 +336,14 @@ Proxy::~Proxy() {
   state_->thread.join();
 }
 
-ProxyLink& Proxy::open(std::string name, const SocketAddress& target, Traffic carries) {
+ProxyLink& Proxy::open(std::string name, const SocketAddress& target, Framing carries) {
   return state_->add(std::make_unique<Link>(state_->core, std::move(name), target, carries), 0);
 }
 
 ProxyLink& Proxy::open_alias(std::string name, std::uint16_t port, const HostAlias& alias) {
   const SocketAddress target = SocketAddress::loopback(port);
   return state_->add(
-      std::make_unique<Link>(state_->core, std::move(name), target, Traffic::commands, alias),
+      std::make_unique<Link>(state_->core, std::move(name), target, Framing::commands, alias),
       port);
 }
 

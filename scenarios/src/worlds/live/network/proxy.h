@@ -25,8 +25,8 @@ class Proxy {
 
   // Opens a link to `target` on a free port of 127.0.0.1. The proxy owns the link. While the target
   // refuses connections, so does the link. Not thread-safe.
-  ProxyLink& open(std::string name, const SocketAddress& target, Traffic carries);
-  ProxyLink& open(std::string name, std::uint16_t target, Traffic carries) {
+  ProxyLink& open(std::string name, const SocketAddress& target, Framing carries);
+  ProxyLink& open(std::string name, std::uint16_t target, Framing carries) {
     return open(std::move(name), SocketAddress::loopback(target), carries);
   }
 

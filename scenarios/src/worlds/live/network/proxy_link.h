@@ -22,7 +22,7 @@
 
 namespace holdfast::live {
 
-enum class Traffic : std::uint8_t {
+enum class Framing : std::uint8_t {
   commands,  // RESP. Faults and counters apply to whole requests and replies.
   bytes,     // Anything else: replication with its RDB transfer, or another backend's protocol.
 };

@@ -66,12 +66,12 @@ void HostAlias::rewrite(std::string& reply) const {
 ProxyPipe::ProxyPipe(LinkState& link)
     : link_(link),
       to_server_{&client_, &server_, &link.to_server, &link.counters.to_server,
-                 link.carries == Traffic::commands},
+                 link.carries == Framing::commands},
       to_client_{&server_,
                  &client_,
                  &link.to_client,
                  &link.counters.to_client,
-                 link.carries == Traffic::commands,
+                 link.carries == Framing::commands,
                  true} {
   uv_tcp_init(link.core->uv(), &client_);
   uv_tcp_init(link.core->uv(), &server_);

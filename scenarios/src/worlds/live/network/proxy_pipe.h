@@ -28,7 +28,7 @@ struct LinkState {
     Duration delay{};
   };
   util::UvLoop* core = nullptr;
-  Traffic carries = Traffic::commands;
+  Framing carries = Framing::commands;
   SocketAddress target;
   HostAlias alias;
   Flow to_server, to_client;

@@ -176,9 +176,9 @@ void TestCluster::demote(const std::string& name, const std::string& master) {
 void TestCluster::make_mesh() {
   mesh_ = std::make_unique<Mesh>(*proxy_, folder_.path());
   for (const ServerSpec& spec : scenario_.servers) {
-    mesh_->add_server(spec.name, Traffic::bytes, scenario_.cluster.has_value());
+    mesh_->add_server(spec.name, Framing::bytes, scenario_.cluster.has_value());
   }
-  for (const auto& name : scenario_.sentinels) mesh_->add_server(name, Traffic::commands);
+  for (const auto& name : scenario_.sentinels) mesh_->add_server(name, Framing::commands);
   mesh_->link_all();
 }
 
@@ -258,7 +258,7 @@ void TestCluster::open_links(const std::string& client) {
 
   reached.emplace_back(clients::kGuardedServer);
   for (const auto& name : reached) {
-    ProxyLink& link = proxy_->open(client + "->" + name, find(name).address, Traffic::commands);
+    ProxyLink& link = proxy_->open(client + "->" + name, find(name).address, Framing::commands);
     links_.push_back({client, name, &link});
   }
 

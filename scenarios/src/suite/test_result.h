@@ -17,7 +17,7 @@ using search::PlannedRun;
 using search::SearchResult;
 
 // The search of one file.
-struct Exploration {
+struct TestResult {
   std::string name;
   SearchResult result;
   std::vector<ExplainedExample> findings;

@@ -11,7 +11,7 @@ TEST(Measure, OverrunHolderCountsOnceHoweverManyClientsEnter) {
     "A": [{"acquire": "k"}, {"work": "20s"}, {"release": "k"}],
     "B": [{"sleep": "2s"},
           {"repeat": 12, "steps": [{"acquire": "k"}, {"work": "10ms"}, {"release": "k"}]}]})");
-  const Measurement::Run run = measure(scenario, 1).runs[0];
+  const Samples::Run run = measure(scenario, 1).runs[0];
   EXPECT_EQ(run.violations, 1U);
   EXPECT_EQ(run.acquisitions, 13U);
   EXPECT_NEAR(static_cast<double>(run.nanoseconds), 20e9, 0.02e9);
@@ -21,8 +21,8 @@ TEST(Measure, CommandsExcludeSentinelAndReplicationTraffic) {
   const auto scenario = scenario_with(R"("lock": {}, "clients": {
     "A": [{"sleep": "1m"}, {"repeat": 100, "steps": [{"acquire": "k"}, {"release": "k"}]}]})",
                                       R"({"n1": {"sentinels": 3}, "r": {"replica_of": "n1"}})");
-  const Measurement measured = measure(scenario, 2);
-  EXPECT_NEAR(measured.total(&Measurement::Run::commands) / 200, 2.1, 0.1);
+  const Samples measured = measure(scenario, 2);
+  EXPECT_NEAR(measured.total(&Samples::Run::commands) / 200, 2.1, 0.1);
   EXPECT_FALSE(measured.violations_per_day()) << "a single client proves nothing";
   EXPECT_EQ(measured.remarks.at("mutual-exclusion was not checked (no contention)"), 2U);
 }
@@ -33,7 +33,7 @@ TEST(Measure, HolderCrashCostsTheRestOfTheTtl) {
       "B": [{"sleep": "1s"}, {"acquire": "k", "wait": "1m"}, {"release": "k"}],
       "C": [{"sleep": "1s"}, {"acquire": "k"}]},
     "faults": [{"crash": "A", "at": "2s"}])");
-  const Measurement measured = measure(scenario, 1);
+  const Samples measured = measure(scenario, 1);
   EXPECT_NEAR(seconds_at(measured.holder_recovery, 0.5), 8, 0.1);
   EXPECT_NEAR(seconds_at(measured.waits, 0.99), 9, 0.1);
   EXPECT_EQ(measured.runs[0].failed_calls, 1U);
@@ -48,7 +48,7 @@ TEST(Measure, OnlyCrashOfCurrentMasterNeedsRecovery) {
     "faults": [{"promote": "r", "at": "1s"}, {"crash": "n1", "at": "2s"},
                {"crash": "r", "at": "5s", "restart_after": "3s"}])",
                                       R"({"n1": {}, "r": {"replica_of": "n1"}})");
-  const Measurement measured = measure(scenario, 1);
+  const Samples measured = measure(scenario, 1);
   EXPECT_EQ(measured.server_recovery.count(), 1U);
   EXPECT_NEAR(seconds_at(measured.server_recovery, 0.5), 3.3, 0.3);
 }
@@ -62,10 +62,10 @@ Sweep three_values() {
   sweep.boostings.assign(3, {.refusal = "of a test"});
   sweep.budget = {Budget::Unit::seeds, 2};
   for (const std::uint64_t violations : {10U, 1U, 0U}) {
-    const Measurement::Run two_days{.violations = violations,
-                                    .checked = 1,
-                                    .acquisitions = 500'000,
-                                    .nanoseconds = 172'800'000'000'000};
+    const Samples::Run two_days{.violations = violations,
+                                .checked = 1,
+                                .acquisitions = 500'000,
+                                .nanoseconds = 172'800'000'000'000};
     sweep.evidence.emplace_back().plain.runs.assign(2, two_days);
   }
   return sweep;
@@ -78,7 +78,7 @@ TEST(SweepTable, CsvFieldIsNeverAFormula) {
 }
 
 TEST(SweepTable, TargetIsDecidedByTheWholeInterval) {
-  const Table table = tabulate(three_values(), "holdfast");
+  const SweepTable table = tabulate(three_values(), "holdfast");
   EXPECT_TRUE(table.findings.is_met);
   EXPECT_THAT(table.findings.conclusion,
               testing::StartsWith("Target of at most 1 per day: met by 5s; missed by 1s; open for "

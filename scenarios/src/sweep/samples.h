@@ -13,7 +13,7 @@
 
 namespace holdfast::sweep {
 
-struct Measurement {
+struct Samples {
   struct Run {
     std::uint64_t seed = 0;
     std::uint64_t violations = 0;
@@ -38,7 +38,7 @@ struct Measurement {
   // Adds the simulator's latest run, which had this result, and counts its violations of `check`.
   void measure(const simulated::SimRun& simulator, const check::CheckResult& result,
                check::Check check);
-  void add(const Measurement& other);
+  void add(const Samples& other);
 
   double total(std::uint64_t Run::* counter) const;
   // These return nullopt if no run evaluated the check, or if estimate_rate() returns nullopt.
@@ -47,7 +47,7 @@ struct Measurement {
 };
 
 // Measures the seeds. The runs of the result are sorted by seed.
-Measurement measure_seeds(const model::Scenario& scenario, engine::Seeds seeds, check::Check check,
-                          const engine::RunnerOptions& options);
+Samples measure_seeds(const model::Scenario& scenario, engine::Seeds seeds, check::Check check,
+                      const engine::RunnerOptions& options);
 
 }  // namespace holdfast::sweep

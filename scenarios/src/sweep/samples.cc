@@ -1,4 +1,4 @@
-#include "scenarios/src/sweep/measurement.h"
+#include "scenarios/src/sweep/samples.h"
 
 #include <fmt/format.h>
 
@@ -17,7 +17,7 @@ using history::Nanos;
 // Measures the waits, recoveries and length of one run.
 class HistoryScanner {
  public:
-  HistoryScanner(const history::Setup& setup, Measurement& measurement, Measurement::Run& run)
+  HistoryScanner(const history::Setup& setup, Samples& measurement, Samples::Run& run)
       : measurement_(measurement), run_(run) {
     for (const history::LockSetup& lock : setup.locks) {
       for (const history::NodeId address : lock.nodes) {
@@ -145,8 +145,8 @@ class HistoryScanner {
     }
   }
 
-  Measurement& measurement_;
-  Measurement::Run& run_;
+  Samples& measurement_;
+  Samples::Run& run_;
   std::map<history::GrantId, Call> calls_;  // The acquire calls that have not returned.
   std::map<history::ResourceId, LockState> locks_;
   std::map<history::ActorId, bool> last_call_failed_;
@@ -156,12 +156,12 @@ class HistoryScanner {
 
 // Estimates the violations per `unit` of a run's counter `exposure`. Runs that could not reveal a
 // violation stay in the exposure, because omitting them would inflate the rate.
-std::optional<Rate> violations_per(const Measurement& measurement, double unit,
-                                   std::uint64_t Measurement::Run::* exposure) {
-  if (measurement.total(&Measurement::Run::checked) == 0) return std::nullopt;
-  std::vector<Observation> observations;
+std::optional<Rate> violations_per(const Samples& measurement, double unit,
+                                   std::uint64_t Samples::Run::* exposure) {
+  if (measurement.total(&Samples::Run::checked) == 0) return std::nullopt;
+  std::vector<EventCount> observations;
   observations.reserve(measurement.runs.size());
-  for (const Measurement::Run& run : measurement.runs) {
+  for (const Samples::Run& run : measurement.runs) {
     observations.push_back(
         {static_cast<double>(run.violations), static_cast<double>(run.*exposure) / unit});
   }
@@ -170,8 +170,8 @@ std::optional<Rate> violations_per(const Measurement& measurement, double unit,
 
 }  // namespace
 
-void Measurement::measure(const simulated::SimRun& simulator, const check::CheckResult& result,
-                          check::Check check) {
+void Samples::measure(const simulated::SimRun& simulator, const check::CheckResult& result,
+                      check::Check check) {
   const check::Status& status = result[check];
   Run run{.seed = simulator.history().setup.seed,
           .violations = status.violations,
@@ -194,7 +194,7 @@ void Measurement::measure(const simulated::SimRun& simulator, const check::Check
   }
 }
 
-void Measurement::add(const Measurement& other) {
+void Samples::add(const Samples& other) {
   runs.insert(runs.end(), other.runs.begin(), other.runs.end());
   waits.add(other.waits);
   holder_recovery.add(other.holder_recovery);
@@ -204,29 +204,29 @@ void Measurement::add(const Measurement& other) {
   cut_short |= other.cut_short;
 }
 
-double Measurement::total(std::uint64_t Run::* counter) const {
+double Samples::total(std::uint64_t Run::* counter) const {
   sim::Unsigned128 sum = 0;
   for (const Run& run : runs) sum += run.*counter;
   return static_cast<double>(sum);
 }
 
-std::optional<Rate> Measurement::violations_per_million() const {
+std::optional<Rate> Samples::violations_per_million() const {
   return violations_per(*this, 1e6, &Run::acquisitions);
 }
 
-std::optional<Rate> Measurement::violations_per_day() const {
+std::optional<Rate> Samples::violations_per_day() const {
   return violations_per(*this, 86'400e9, &Run::nanoseconds);
 }
 
-Measurement measure_seeds(const model::Scenario& scenario, engine::Seeds seeds, check::Check check,
-                          const engine::RunnerOptions& options) {
-  Measurement all;
+Samples measure_seeds(const model::Scenario& scenario, engine::Seeds seeds, check::Check check,
+                      const engine::RunnerOptions& options) {
+  Samples all;
   const auto observe = [check](const simulated::SimRun& run, const check::CheckResult& result) {
-    Measurement one;
+    Samples one;
     one.measure(run, result, check);
     return one;
   };
-  engine::run_seeds(scenario, seeds, options, observe, [&](std::uint64_t, const Measurement& one) {
+  engine::run_seeds(scenario, seeds, options, observe, [&](std::uint64_t, const Samples& one) {
     all.add(one);
     return engine::Next::go_on;
   });

@@ -1,4 +1,4 @@
-#include "scenarios/src/suite/exploration.h"
+#include "scenarios/src/suite/test_result.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -22,14 +22,14 @@ std::string count_findings(std::size_t bugs, std::size_t weaknesses, std::size_t
                      weaknesses == 1 ? "" : "es", counted(limits, "design limit"));
 }
 
-std::vector<std::string> worse_rows(const Exploration& search) {
+std::vector<std::string> worse_rows(const TestResult& search) {
   if (!search.table) return {};
   return search.table->rows_where(
       [&](const TableRow& row) { return search.fails(row) && !row.misses_requirement(); });
 }
 
 // Returns why the table fails the test.
-std::vector<std::string> table_failures(const Exploration& search) {
+std::vector<std::string> table_failures(const TestResult& search) {
   if (!search.table) return {};
   const auto fails_job = [](const TableRow& row) {
     return row.id == Row::no_fault && row.misses(Column::holders);
@@ -53,30 +53,30 @@ std::vector<std::string> table_failures(const Exploration& search) {
 
 }  // namespace
 
-std::string Exploration::why_untested() const {
+std::string TestResult::why_untested() const {
   const auto gap = engine::why_untested(result.coverage());
   return gap && std::ranges::none_of(findings, &ExplainedExample::fails) ? result.gap_text(*gap)
                                                                          : "";
 }
 
-bool Exploration::has_passed() const {
+bool TestResult::has_passed() const {
   return engine::passes_test(result.coverage(),
                              std::ranges::any_of(findings, &ExplainedExample::fails),
                              misses_requirement() || is_worse() || lacks_limits());
 }
 
-bool Exploration::misses_requirement() const {
+bool TestResult::misses_requirement() const {
   return table && std::ranges::any_of(table->rows, &TableRow::misses_requirement);
 }
 
-bool Exploration::is_worse() const { return !worse_rows(*this).empty(); }
+bool TestResult::is_worse() const { return !worse_rows(*this).empty(); }
 
-bool Exploration::lacks_limits() const {
+bool TestResult::lacks_limits() const {
   return table && engine::lacks_limits(is_in_ci, table->differences || updates_baseline,
                                        has_requirement && !table->is_filtered);
 }
 
-std::string Exploration::headline() const {
+std::string TestResult::headline() const {
   using enum check::Label;
   if (!why_untested().empty()) return "Nothing was tested: " + why_untested();
   const std::string found =
@@ -92,7 +92,7 @@ std::string Exploration::headline() const {
   return text + found;
 }
 
-std::string Exploration::why_failed() const {
+std::string TestResult::why_failed() const {
   std::vector<std::string> titles;
   for (const ExplainedExample& example : findings) {
     if (example.fails) {
