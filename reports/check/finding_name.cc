@@ -7,9 +7,6 @@
 namespace holdfast::check {
 namespace {
 
-// In 0.5.0, every weakness without a cause had this name.
-constexpr std::string_view kUnconfirmed = "unconfirmed";
-
 bool remove_end(std::string& text, std::string_view end) {
   if (!text.ends_with(end)) return false;
   text.resize(text.size() - end.size());
@@ -21,13 +18,13 @@ bool is_title(std::string title) {
     if (title.starts_with(start)) return true;
   }
   for (const std::string call : kCallNames) remove_end(title, "-in-" + call);
-  return title == kUnconfirmed || title == kAnyBug || std::ranges::count(all_names(), title) > 0;
+  return title == kAnyBug || std::ranges::count(all_names(), title) > 0;
 }
 
 }  // namespace
 
 FindingName::FindingName(std::string_view written) {
-  std::string text(current_name(written));
+  std::string text(written);
   if (const std::size_t open = text.find(" ("); open != text.npos && remove_end(text, ")")) {
     origin = text.substr(open + 2);
     text.resize(open);
@@ -48,7 +45,7 @@ FindingName::FindingName(std::string_view written) {
     if (const auto row = std::ranges::find(all_checks(), part, &Entry::harm);
         row != all_checks().end()) {
       harms.push_back(row->id);
-    } else if (!is_title(titles.emplace_back(current_name(part)))) {
+    } else if (!is_title(titles.emplace_back(part))) {
       unknown = part;
     }
   }
@@ -62,7 +59,6 @@ FindingName FindingName::in_expect(std::string_view written) {
 
 bool FindingName::covers(const Finding& finding) const {
   const auto has = [this](std::string_view title) { return std::ranges::count(titles, title) > 0; };
-  if (has(kUnconfirmed)) return finding.is(Cause::none) && !finding.is_bug();
 
   // A name that has only a harm, such as "two holders", matches a finding without a cause.
   const auto is_its_harm = [&](Check harm) { return name(harm) == finding.title(); };

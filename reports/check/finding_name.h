@@ -18,7 +18,7 @@ namespace holdfast::check {
 inline constexpr std::string_view kAnyBug = "a bug";
 
 struct FindingName {
-  // Also takes the names of Holdfast 0.5.0. Sets `unknown` if the text is invalid.
+  // Sets `unknown` if the text is invalid.
   explicit FindingName(std::string_view written);
   // Returns a name of "expect". A scenario fixes its faults and its calls, so such a name need not
   // say "no fault", and need not have the ending of a title, such as "-in-renewal".

@@ -27,29 +27,6 @@ constexpr std::array kExcuseRows{
 
 #undef HOLDFAST_ENTRY
 
-constexpr auto kFormerNames = std::to_array<std::pair<std::string_view, std::string_view>>({
-    // Former names that "expect" and "violates" still take.
-    {"quorum-backed", "key-lost"},
-    {"leak", "key-left-behind"},
-    {"effective-renewal", "false-renewal"},
-    {"request-rate", "busy-loop"},
-    {"handover", "slow-handover"},
-    {"lock-use", "lock-misuse"},
-
-    // Former names that "accept" still takes.
-    {"two-holders", "mutual-exclusion"},
-    {"extended-after-loss", "loss-notification (renewal)"},
-    {"loss-not-reported", "loss-notification (hold)"},
-    {"granted-after-expiry", "validity"},
-    {"unordered-tokens", "token-order"},
-    {"lost-undisturbed", "undisturbed-hold (hold)"},
-    {"extend-failed", "undisturbed-hold (renewal)"},
-    {"release-failed", "undisturbed-hold (release)"},
-    {"refused", "progress"},
-    {"stalled-waiter", "progress"},
-    {"unbounded-call", "bounded-calls"},
-});
-
 }  // namespace tables
 
 std::span<const CheckInfo> all_checks() { return tables::kCheckRows; }
@@ -70,15 +47,8 @@ const Entry& info(Excuse excuse) {
   return tables::kExcuseRows.at(static_cast<unsigned>(excuse) - 1);
 }
 
-std::string_view current_name(std::string_view name) {
-  for (const auto& [former, current] : tables::kFormerNames) {
-    if (name == former) return current;
-  }
-  return name;
-}
-
 std::size_t find_check(std::string_view name) {
-  const auto row = std::ranges::find(all_checks(), current_name(name), &Entry::name);
+  const auto row = std::ranges::find(all_checks(), name, &Entry::name);
   return static_cast<std::size_t>(row - all_checks().begin());
 }
 

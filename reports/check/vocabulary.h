@@ -119,9 +119,7 @@ inline bool is_damage(Check check) {
          check == Check::final_data;
 }
 
-// Returns what replaces a name of Holdfast 0.5.0, or else `name` itself. See finding_name.h.
-std::string_view current_name(std::string_view name);
-// Returns the numeric value of the check with this name or former name, or else kChecks.
+// Returns the numeric value of the check with this name, or else kChecks.
 std::size_t find_check(std::string_view name);
 
 }  // namespace holdfast::check

@@ -289,11 +289,8 @@ void Chain::absorb(Step& first, Step& next) const {
 
   const Event& e = record_.event(first.event);
   if (e.is(Kind::fault_fired)) {
-    // A history file need not describe its faults.
-    const auto& texts = record_.history.fault_text;
-    const std::uint32_t fault = *first.faults.begin();
     first.text = fmt::format("faults {}: {}, and similar", numbered(first.faults),
-                             fault < texts.size() ? texts[fault] : "?");
+                             record_.history.fault_text.at(*first.faults.begin()));
   } else {
     first.text =
         describe_several(record_.history, e, first.targets) + pause_end_text(record_, first.event);

@@ -9,14 +9,12 @@ namespace holdfast::report {
 namespace {
 
 std::string named(const history::Names& names, std::uint32_t id) {
-  if (id == 0 || id >= names.size()) return "?";
-  return names[id];
+  return id == 0 ? "?" : names[id];
 }
 
 template <std::size_t N>
 std::string_view coded(const std::array<std::string_view, N>& names, auto code) {
-  if (static_cast<std::size_t>(code) >= N) return "?";
-  return names[static_cast<std::size_t>(code)];
+  return names.at(static_cast<std::size_t>(code));
 }
 
 // These tables are indexed by the values of the corresponding enums.

@@ -12,7 +12,7 @@
 
 namespace holdfast::report {
 
-// These return "?" for an unknown id, which a damaged history file may contain.
+// These return "?" for the id 0, which an event has if nobody is known.
 std::string actor_name(const history::History& history, history::ActorId actor);
 std::string node_name(const history::History& history, history::NodeId node);
 std::string resource_name(const history::History& history, history::ResourceId resource);

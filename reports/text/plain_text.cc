@@ -22,7 +22,7 @@ std::string trimmed(Nanos value, Nanos unit, int digits, std::string_view suffix
 }
 
 // Formats a time with `digits` decimals, rounding halves away from zero. Unsigned arithmetic
-// prevents overflow, because a history file may contain any number.
+// prevents overflow, because "never" is the largest time.
 std::string decimal_seconds(Nanos at, std::uint64_t step, int digits) {
   const auto bits = static_cast<std::uint64_t>(at);
   const std::uint64_t steps = ((at < 0 ? 0 - bits : bits) + step / 2) / step;

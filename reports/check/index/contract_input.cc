@@ -15,11 +15,9 @@ using contract::Fault;
 using contract::kNever;
 using contract::Turn;
 
-// Clamps a time so that sums cannot overflow, because a history file may contain any number.
+// Clamps a time that may be unlimited, or come from a driver, so that sums cannot overflow.
 Nanos limited(Nanos value) { return std::clamp(value, -kNever, kNever); }
-Nanos time_or_never(const Moment& moment) {
-  return moment.happened() ? limited(moment.at) : kNever;
-}
+Nanos time_or_never(const Moment& moment) { return moment.happened() ? moment.at : kNever; }
 
 // Pairs the events with which faults begin and end.
 class FaultReader {
@@ -55,7 +53,7 @@ class FaultReader {
   using State = std::tuple<Kind, ActorId, NodeId, std::int64_t>;
 
   Fault& add(Type type, const Event& event) {
-    const Nanos at = limited(event.at);
+    const Nanos at = event.at;
     return faults_.emplace_back(Fault{type, at, at, setup_.process_of(event.actor), event.node});
   }
 
@@ -67,7 +65,7 @@ class FaultReader {
   // Ends the faults that events of the kind `began` have begun. Impairments end one by one.
   void end(Kind began, const Event& event, std::int64_t detail = 0) {
     while (const auto fault = open_.extract({began, event.actor, event.node, detail})) {
-      faults_[fault.mapped()].end = limited(event.at);
+      faults_[fault.mapped()].end = event.at;
       if (began == Kind::node_impaired) return;
     }
   }
@@ -129,7 +127,7 @@ class FaultReader {
 
   // Later messages queue behind the delayed ones, so a delay lasts until those have arrived.
   void end_server_fault(Event event) {
-    event.at = limited(event.at) + std::max<Nanos>(0, limited(event.drain_time()));
+    event.at = event.at + std::max<Nanos>(0, limited(event.drain_time()));
     end(Kind::fault_fired, event, event.fault_number());
   }
 
@@ -142,7 +140,7 @@ class FaultReader {
       add(Type::failover, event).end = kNever;
     }
     if (failover_ && is_over) {
-      faults_[*std::exchange(failover_, std::nullopt)].end = limited(event.at);
+      faults_[*std::exchange(failover_, std::nullopt)].end = event.at;
     }
 
     // A demoted master can lose no lock, but it answers its remaining clients with READONLY.
@@ -152,7 +150,7 @@ class FaultReader {
       add(Type::errors, {.at = event.at, .node = group}).end = kNever;
     }
     if (group == 0 && read_only_) {
-      faults_[*std::exchange(read_only_, std::nullopt)].end = limited(event.at);
+      faults_[*std::exchange(read_only_, std::nullopt)].end = event.at;
     }
   }
 
@@ -204,7 +202,7 @@ Turn turn_of_grant(const history::Setup& setup, const Grant& grant) {
           .watchdog = grant.watchdog,
           .reports_loss = grant.claim == history::Claim::until_lost &&
                           setup.claims_of(grant.actor).signals_loss,
-          .acquire = {limited(grant.called.at), time_or_never(grant.returned), grant.acquired,
+          .acquire = {grant.called.at, time_or_never(grant.returned), grant.acquired,
                       limited(grant.acquire_bound)},
           .release = {time_or_never(grant.release_called), time_or_never(grant.release_returned),
                       is_released, limited(grant.release_bound)},
@@ -218,7 +216,7 @@ Turn turn_of_grant(const history::Setup& setup, const Grant& grant) {
 
 // Adds the call or the return of held(), or of a nested acquire.
 void read_held_call(const Event& event, const Grant& grant, Turn& turn) {
-  const Nanos at = limited(event.at);
+  const Nanos at = event.at;
   const bool is_reentry = event.held_source() == history::HeldSource::reentry;
   if (is_reentry && event.is(Kind::held_called)) turn.reentries.push_back({at, kNever});
   if (is_reentry && event.is(Kind::held_returned) && !turn.reentries.empty()) {
@@ -239,14 +237,14 @@ void read_held_call(const Event& event, const Grant& grant, Turn& turn) {
     turn.checks.back().ok = event.held() && event.held_source() == history::HeldSource::library;
   }
   if (event.reentry_failed() && turn.failed_reentry.end == kNever) {
-    turn.failed_reentry = {limited(event.called_at()), at};
+    turn.failed_reentry = {event.called_at(), at};
   }
 }
 
 // Adds what the lock said to a holder.
 void read_lease_event(const Event& event, const Grant& grant, Turn& turn) {
   using enum Kind;
-  const Nanos at = limited(event.at);
+  const Nanos at = event.at;
   const bool is_extending = !turn.extends.empty() && turn.extends.back().end == kNever;
   if (event.is(renewal_sent) && !is_extending) {
     // Only a driver's extend has a bound. A library may retry it like an acquire.
@@ -269,7 +267,7 @@ void read_lease_event(const Event& event, const Grant& grant, Turn& turn) {
   }
 
   if (event.is(held_returned) && !event.held()) {
-    turn.told = std::min(turn.told, limited(event.called_at()));
+    turn.told = std::min(turn.told, event.called_at());
   }
   if (event.is(valid_until_reached)) turn.told = std::min(turn.told, at);
   if (event.is(loss_notified) && event.loss_reason() != history::LossReason::released) {
@@ -282,7 +280,7 @@ void read_lease_event(const Event& event, const Grant& grant, Turn& turn) {
 void read_setup(const history::Setup& setup, contract::Run& run) {
   const bool has_replicas =
       std::ranges::any_of(setup.nodes, [](const auto& node) { return node.replica_of != 0; });
-  run.slack = limited(setup.slack);
+  run.slack = setup.slack;
   run.transit = std::max(kTransit, limited(slowest_request(setup))) + run.slack;
   run.reconnect = reconnect_time(has_replicas);
   run.compares_clocks = !setup.all_claim(&history::LockClaims::survives_clock_steps);
@@ -350,7 +348,7 @@ void read_contract_input(const history::History& history, const Timeline& timeli
       faults.read(event);
     }
     if (event.is_uncaught_error()) {
-      run.library_crashes.emplace_back(event.actor, limited(event.at));
+      run.library_crashes.emplace_back(event.actor, event.at);
     }
   }
 

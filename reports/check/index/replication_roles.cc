@@ -26,13 +26,11 @@ void ReplicationRoles::read(const history::Event& event) {
 }
 
 history::NodeId ReplicationRoles::first_master(NodeId node) const {
-  // The number of steps is limited, because a history file may describe a cycle.
-  for (std::size_t step = 0; step < setup_.nodes.size(); ++step) {
+  while (true) {
     const auto found = std::ranges::find(setup_.nodes, node, &history::NodeSetup::node);
-    if (found == setup_.nodes.end() || found->replica_of == 0) break;
+    if (found == setup_.nodes.end() || found->replica_of == 0) return node;
     node = found->replica_of;
   }
-  return node;
 }
 
 bool ReplicationRoles::are_settled() const {

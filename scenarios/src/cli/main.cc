@@ -185,60 +185,6 @@ void note_slow_start(const std::string& driver, std::optional<Duration> took) {
   });
 }
 
-// Rejects a command line that only version 0.4.0 accepted: prints its new form, and throws Exit.
-void reject_old_search(const std::string& command, const Arguments& rest) {
-  if (command != "explore" && command != "test") return;
-  std::string line, advice, removed = command == "explore" ? command : "";
-  for (std::size_t i = 0; i < rest.size(); ++i) {
-    std::string word = rest[i];
-    const bool has_value = word == "--budget" || word == "--baseline" || word == "--invariant";
-    if (has_value && i + 1 < rest.size()) word += "=" + rest[++i];
-
-    if (word.starts_with("--baseline")) {
-      advice = R"(list the known findings in the lock file's "accept", and )";
-    } else if (word.starts_with("--invariant")) {
-      line += " --strict";
-    } else if (word != "--budget=sites" && word != "--allow-exec") {
-      line += " " + model::shell_word(word);
-      continue;
-    }
-    if (removed.empty()) removed = "test " + word;
-  }
-  if (removed.empty()) return;
-  const auto is_budget = [](const std::string& word) { return word.starts_with("--budget"); };
-  if (command == "explore" && std::ranges::none_of(rest, is_budget)) line += " --budget=5m";
-  bad_input(fmt::format("there is no holdfast {}; {}run: holdfast test{}", removed, advice, line));
-}
-
-// The commands of version 0.6.0 that are gone, each with what to do instead.
-constexpr auto kRemovedCommands = std::to_array<std::pair<std::string_view, std::string_view>>({
-    {"compare", "pass several lock files to holdfast test, which prints their tables side by side"},
-    {"serve",
-     "to put your own program through faults, use holdfast new NAME --app and holdfast test"},
-    {"fault", R"(write the fault in the "faults" of a scenario file, and use holdfast run)"},
-    {"check",
-     "to reproduce an overlap from production, write its faults in a scenario file, and use "
-     "holdfast run"},
-    {"report", "repeat the holdfast run, which gives the same pages for the same seeds"},
-});
-
-// Rejects a command line that version 0.6.0 accepted: says what replaces it, and throws Exit.
-void reject_removed_features(const std::string& command, const Arguments& rest) {
-  const auto has = [&](const std::string& option) {
-    return std::ranges::any_of(
-        rest, [&](const std::string& word) { return word.substr(0, word.find('=')) == option; });
-  };
-  for (const auto& [removed, instead] : kRemovedCommands) {
-    if (command == removed) bad_input(fmt::format("there is no holdfast {}; {}", removed, instead));
-  }
-  if (command == "new" && has("--suite")) {
-    bad_input("there is no holdfast new --suite; record a baseline with holdfast test --update");
-  }
-  if (command == "test" && has("--keep-going")) {
-    bad_input("there is no --keep-going; remove it, because a test now goes on after a bug");
-  }
-}
-
 // Runs the named subcommand and returns its exit code.
 int dispatch(const std::string& command, const Arguments& rest) {
   if (command == "live-client") {  // Runs one client process of a live run.
@@ -246,8 +192,6 @@ int dispatch(const std::string& command, const Arguments& rest) {
     bad_input("live-client is an internal command; use holdfast run --world live");
   }
 
-  reject_old_search(command, rest);
-  reject_removed_features(command, rest);
   for (const auto& row : kCommands) {
     if (row.name != command) continue;
     if (const auto* plain = std::get_if<PlainCommand>(&row.run)) return (*plain)(rest);

@@ -17,7 +17,7 @@ const ObjectKeys scenario{"scenario",
                            "load",        "recorded_faults", "work",
                            "survives",    "max_unused"},
                           {"servers"}};
-const ObjectKeys finding{"finding", "the finding", {"file", "set", "cause", "command"}, {"file"}};
+const ObjectKeys finding{"finding", "the finding", {"file", "set", "cause"}, {"file"}};
 const ObjectKeys server{
     "server",
     "a server",

@@ -488,9 +488,7 @@ std::string Progress::inconclusive_reason(const Waiter& waiter, Nanos since, Nan
 
   // The address that would complete the quorum determines the reason.
   std::sort(open.begin(), open.end());
-  // A history file may declare a lock without nodes, or any quorum.
-  const Nanos quorum =
-      open.empty() ? kNever : open[std::clamp<std::size_t>(setup_.quorum, 1, open.size()) - 1];
+  const Nanos quorum = open.at(setup_.quorum - 1U);
   if (quorum == kNever) return "a waiter could not reach a quorum";
   if (quorum == kTooFewReplicas) return "the master had too few replicas to grant the lock";
   if (quorum == kUnknown) return "a key with an unknown expiry time outlasted the run";

@@ -37,13 +37,6 @@ TEST(FindingNames, IdCoversNoOtherCommandWorseHarmOrFormWithoutAFault) {
   EXPECT_FALSE(id.covers(bug_of(Check::undisturbed_hold, Cause::none, "acquire SET")));
 }
 
-TEST(FindingNames, FormerNameKeepsItsCall) {
-  const FindingName former("extend-failed");
-  EXPECT_TRUE(former.covers(bug_of(Check::undisturbed_hold, Cause::none, "renewal script")));
-  EXPECT_FALSE(former.covers(bug_of(Check::undisturbed_hold, Cause::none, "release script")));
-  EXPECT_FALSE(FindingName("unconfirmed").covers(bug_of(Check::progress, Cause::none, "acquire")));
-}
-
 TEST(FindingNames, RejectsUnknownParts) {
   for (const char* text :
        {"", "progres", "progress (unlock)", "progress and ", "progress (", "pause-in-x"}) {

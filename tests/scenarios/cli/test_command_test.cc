@@ -181,7 +181,6 @@ TEST_F(TestCommand, BadInputGetsOneErrorBeforeAnythingRuns) {
       {"--faults slow_fsync", "\"slow_fsync\" is not a fault that this search can inject"},
       {"--max-faults 51", "expected 0 to 50"},
       {"--seed 2", "add --budget"},
-      {"--keep-going", "a test now goes on after a bug"},
       {"--shard 1/2 --fail-fast", "remove --fail-fast"},
       {"--set servers=null", "lock.json:1:1: "},
       {"lock.json", "is given twice"}};

@@ -192,12 +192,6 @@ TEST_F(Workflow, FindingThatCannotBeSavedHasNoReplayCommand) {
   expect(std::string("test elsewhere/") + kSaved, 1, "VIOLATED");
 }
 
-TEST_F(Workflow, OldCommandLineGetsTheNewOne) {
-  expect("explore a.json --allow-exec --budget 1m", 2, "run: holdfast test a.json --budget=1m\n");
-  expect("test a.json --budget sites --baseline known", 2,
-         "\"accept\", and run: holdfast test a.json\n");
-}
-
 TEST_F(Workflow, TestSearchesEachLockOfAFolderButNoFinding) {
   write_lock("bare-del", "broken.json");
   write_lock("set-nx-px", "correct.json");

@@ -73,7 +73,6 @@ NegativeControl read_negative_control(const Value& value, const Scenario& scenar
     fields.error("violates", "\"violates\" must list at least one property");
   }
   for (std::size_t i = 0; violates != nullptr && i < control.violates.size(); ++i) {
-    control.violates[i] = std::string(check::current_name(control.violates[i]));
     check_is_enabled(control.violates[i], scenario, violates->items[i].origin, errors);
   }
 
@@ -164,10 +163,9 @@ void read_finding(const Value& finding, Scenario& scenario, Errors& errors) {
   FindingSource source{.file = "", .set = read_set(fields)};
   fields.read("file", source.file);
 
-  // These two keys are only validated. Only findings saved by version 0.4.0 have "command".
+  // The cause is a note for the reader, so it is only validated.
   std::string ignored;
   fields.read("cause", ignored);
-  fields.read("command", ignored);
 
   // Prefer the lock file beside the findings' folder, because the two may have been moved together.
   const auto folder = std::filesystem::absolute(scenario.file).lexically_normal().parent_path();

@@ -61,14 +61,6 @@ TEST(Timeline, KeyOfAFailedAcquireIsNotThatOfAnEarlierLeaseWithItsToken) {
   }
 }
 
-// A history file can declare such locks.
-TEST(Timeline, LongWaitForLockWithoutNodesIsInconclusive) {
-  HistoryBuilder h;
-  h.lock().nodes.clear();
-  h.at(0).calls("A").ends(60'000);
-  EXPECT_EQ(h.check()[Check::progress].state, State::not_checked);
-}
-
 TEST(TimelineDeathTest, AbortsOnUnorderedEventsAndUnknownNames) {
   HistoryBuilder unordered;
   unordered.at(2).calls("A").ends(1);
