@@ -1,9 +1,9 @@
 #include "reports/render/escape.h"
 
 #include <fmt/format.h>
+#include <utf8proc.h>
 
 #include <algorithm>
-#include <bit>
 #include <cctype>
 #include <cstdint>
 #include <filesystem>
@@ -12,27 +12,6 @@ namespace holdfast::report {
 namespace {
 
 constexpr std::string_view kReplacement = "\xEF\xBF\xBD";
-
-// Decodes the first UTF-8 sequence of the non-empty `text` into `point`. Returns its length, or 0
-// if it is malformed, overlong or a surrogate.
-std::size_t decode(std::string_view text, std::uint32_t& point) {
-  const auto byte = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
-  const unsigned char first = byte(0);
-  if (first < 0x80) {
-    point = first;
-    return 1;
-  }
-  const auto length = static_cast<std::size_t>(std::countl_one(first));
-  if (length < 2 || length > 4 || text.size() < length) return 0;
-  const std::uint32_t least = length == 2 ? 0x80U : length == 3 ? 0x800U : 0x10000U;
-  point = first & (0x7FU >> length);
-  for (std::size_t i = 1; i < length; ++i) {
-    if ((byte(i) & 0xC0U) != 0x80U) return 0;
-    point = (point << 6U) | (byte(i) & 0x3FU);
-  }
-  const bool surrogate = point >= 0xD800 && point <= 0xDFFF;
-  return point < least || surrogate || point > 0x10FFFF ? 0 : length;
-}
 
 bool allowed_in_xml(std::uint32_t point) {
   if (point == 0x9 || point == 0xA || point == 0xD) return true;
@@ -62,10 +41,13 @@ bool starts_workflow_command(char before, std::string_view rest) {
 template <typename Put>
 void each(std::string_view text, Put put) {
   while (!text.empty()) {
-    std::uint32_t point = 0;
-    const std::size_t length = decode(text, point);
-    put(length == 0 ? kReplacement : text.substr(0, length), length == 0 ? 0xFFFDU : point);
-    text.remove_prefix(std::max<std::size_t>(length, 1));
+    std::int32_t point = 0;
+    const auto length = utf8proc_iterate(reinterpret_cast<const std::uint8_t*>(text.data()),
+                                         std::ssize(text), &point);
+    const bool is_valid = length > 0;
+    const std::string_view bytes = text.substr(0, is_valid ? static_cast<std::size_t>(length) : 1);
+    put(is_valid ? bytes : kReplacement, is_valid ? static_cast<std::uint32_t>(point) : 0xFFFDU);
+    text.remove_prefix(bytes.size());
   }
 }
 
@@ -179,8 +161,22 @@ std::string valid_utf8(std::string_view text) {
 
 std::size_t width(std::string_view text) {
   std::size_t count = 0;
-  for (const char c : text) count += (static_cast<unsigned char>(c) & 0xC0U) != 0x80U ? 1 : 0;
+  each(text, [&](std::string_view, std::uint32_t point) {
+    count += static_cast<std::size_t>(utf8proc_charwidth(static_cast<std::int32_t>(point)));
+  });
   return count;
+}
+
+std::string_view first_columns(std::string_view text, std::size_t columns) {
+  // A character has up to four bytes. This leaves as many for its accents, and bounds the work.
+  constexpr std::size_t kBytesPerColumn = 8;
+  std::size_t used = 0, bytes = 0;
+  each(text.substr(0, kBytesPerColumn * (columns + 1)),
+       [&](std::string_view character, std::uint32_t) {
+         used += width(character);
+         if (used <= columns && bytes < kBytesPerColumn * columns) bytes += character.size();
+       });
+  return text.substr(0, bytes);
 }
 
 }  // namespace holdfast::report

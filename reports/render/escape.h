@@ -26,7 +26,9 @@ std::string without_local_paths(std::string_view text);
 std::string file_name(std::string_view text, std::size_t longest = 200);
 // Replaces each invalid UTF-8 byte with U+FFFD.
 std::string valid_utf8(std::string_view text);
-// Returns the number of code points in valid UTF-8.
+// Returns how many columns of a terminal the text takes. A Chinese character takes two.
 std::size_t width(std::string_view text);
+// Returns the longest start of valid UTF-8 that fits in this many columns.
+std::string_view first_columns(std::string_view text, std::size_t columns);
 
 }  // namespace holdfast::report

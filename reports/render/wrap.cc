@@ -7,25 +7,11 @@
 #include "reports/render/escape.h"
 
 namespace holdfast::report {
-namespace {
-
-// Returns the first `count` code points.
-std::string_view head(std::string_view text, std::size_t count) {
-  std::size_t at = 0;
-  while (at < text.size() && count > 0) {
-    ++at;
-    while (at < text.size() && (static_cast<unsigned char>(text[at]) & 0xC0U) == 0x80U) ++at;
-    --count;
-  }
-  return text.substr(0, at);
-}
-
-}  // namespace
 
 std::vector<std::string> wrap(std::string_view untrusted, std::size_t columns) {
   const std::string escaped = escape_terminal(untrusted);
   std::string_view text = escaped;
-  columns = std::max<std::size_t>(columns, 1);
+  columns = std::max<std::size_t>(columns, 2);  // The widest character must fit.
 
   std::vector<std::string> lines;
   std::string line;
@@ -39,8 +25,8 @@ std::vector<std::string> wrap(std::string_view untrusted, std::size_t columns) {
     }
 
     // Split a word that is longer than a line, after a hyphen or slash if possible.
-    while (head(word, columns).size() < word.size()) {
-      std::string_view part = head(word, columns);
+    while (first_columns(word, columns).size() < word.size()) {
+      std::string_view part = first_columns(word, columns);
       const std::size_t seam = part.find_last_of("-/");
       if (seam != std::string_view::npos) part = part.substr(0, seam + 1);
       lines.push_back(escape_terminal(part));
@@ -65,7 +51,7 @@ std::string padded(std::string_view text, std::size_t columns) {
 std::string shortened(std::string_view text, std::size_t columns) {
   if (width(text) <= columns) return std::string(text);
   if (columns == 0) return "";
-  return std::string(head(text, columns - 1)) + "\xE2\x80\xA6";
+  return std::string(first_columns(text, columns - 1)) + "\xE2\x80\xA6";
 }
 
 std::string painted(const std::string& text, std::string_view code, bool colour) {

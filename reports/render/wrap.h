@@ -1,4 +1,4 @@
-// Wraps, pads and colours terminal text. Widths are in Unicode code points.
+// Wraps, pads and colours terminal text. Widths are in columns.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@ namespace holdfast::report {
 std::vector<std::string> wrap(std::string_view untrusted, std::size_t columns);
 // Pads text with spaces on the right.
 std::string padded(std::string_view text, std::size_t columns);
-// Truncates text to `columns` characters. Truncated text ends with an ellipsis.
+// Truncates text to `columns`. Truncated text ends with an ellipsis.
 std::string shortened(std::string_view text, std::size_t columns);
 // Wraps text in the ANSI style `code` if `colour` is true.
 std::string painted(const std::string& text, std::string_view code, bool colour);

@@ -3,7 +3,7 @@
 find_path(LUA51_INCLUDE lua.hpp PATH_SUFFIXES lua5.1 lua-5.1)
 find_library(LUA51_CXX NAMES liblua5.1-c++.a lua5.1-c++)
 find_library(LIBMD md)
-find_path(BOOST_CONTEXT_INCLUDE boost/context/detail/fcontext.hpp)
+find_path(BOOST_CONTEXT_INCLUDE boost/context/fiber.hpp)
 find_library(BOOST_CONTEXT NAMES libboost_context.a boost_context)
 
 set(holdfast_lua_help [[

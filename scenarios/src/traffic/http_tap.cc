@@ -5,7 +5,8 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/algorithm/string/predicate.hpp>
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
 #include <utility>
 
 #include "reports/text/plain_text.h"
@@ -16,21 +17,28 @@ namespace {
 
 using Responses = std::deque<Response>;
 
-std::string body_of(const std::string& response) {
-  const std::size_t end = response.find("\r\n\r\n");
-  if (end == response.npos) return "";
-  std::string rest = response.substr(end + 4);
-  if (!boost::icontains(response.substr(0, end), "\nTransfer-Encoding: chunked")) return rest;
+namespace http = boost::beast::http;
 
-  static const RE2 chunk(R"((?:\r\n)?([[:xdigit:]]+).*\n)");
-  std::string body;
-  std::size_t size = 0;
-  for (re2::StringPiece unread(rest); RE2::Consume(&unread, chunk, RE2::Hex(&size));) {
-    size = std::min(size, unread.size());
-    body.append(unread.data(), size);
-    unread.remove_prefix(size);
+// Parses as much of the first message as `bytes` has, and removes that part from them. Leaves
+// `message` as it is if not even the first line is valid.
+template <bool is_request>
+auto parse_start(std::string_view& bytes, http::message<is_request, http::string_body> message) {
+  http::parser<is_request, http::string_body> parser(std::move(message));
+  boost::beast::error_code error;
+  while (!error && !bytes.empty() && !parser.is_done()) {
+    bytes.remove_prefix(parser.put(boost::asio::const_buffer(bytes.data(), bytes.size()), error));
   }
-  return body;
+  return parser.release();
+}
+
+// Skips interim responses, such as 100 Continue. The status is 0 if no other has begun.
+auto final_response(std::string_view bytes) {
+  while (true) {
+    auto response = parse_start<false>(bytes, {http::status::unknown, 11});
+    const bool is_interim =
+        response.result_int() / 100 == 1 && response.result() != http::status::switching_protocols;
+    if (!is_interim) return response;
+  }
 }
 
 }  // namespace
@@ -77,12 +85,15 @@ Responses broken_route(const Traffic& traffic) {
 }
 
 void HttpTap::received(int socket, const std::string& bytes) {
-  static const RE2 start(R"(^([A-Z]+ \S+) HTTP/1)");
   const auto found = connections_.find(socket);
   if (found == connections_.end()) return;
   const bool is_body = found->second.latest != nullptr && found->second.latest->status == 0;
-  std::string request;
-  if (is_body || !RE2::PartialMatch(bytes, start, &request)) return;
+  if (is_body) return;
+
+  std::string_view unread = bytes;
+  const auto head = parse_start<true>(unread, {});
+  if (head.target().empty()) return;
+  const std::string request = std::string(head.method_string()) + " " + std::string(head.target());
   found->second = {&traffic_.responses.emplace_back(Response{request, ++requests_}), true};
 }
 
@@ -94,16 +105,14 @@ int HttpTap::read(int socket) {
 
 const Response* HttpTap::written(int socket, const std::string& bytes) {
   constexpr std::size_t kKeptBytes = 8192;  // This holds the reply of an API, but not a download.
-  static const RE2 interim(R"((?s)^(HTTP/\S+ 10[023].*?\r\n\r\n)+)"),
-      status(R"(^HTTP/\S+ (101|[2-5]\d\d))");
   const auto found = connections_.find(socket);
   if (found == connections_.end() || found->second.latest == nullptr) return nullptr;
 
   Response& response = *found->second.latest;
   response.bytes.append(bytes, 0, kKeptBytes - response.bytes.size());
   if (response.status != 0) return nullptr;
-  RE2::Replace(&response.bytes, interim, "");
-  return RE2::PartialMatch(response.bytes, status, &response.status) ? &response : nullptr;
+  response.status = static_cast<int>(final_response(response.bytes).result_int());
+  return response.status != 0 ? &response : nullptr;
 }
 
 const Response* HttpTap::closed(int socket) {
@@ -113,7 +122,7 @@ const Response* HttpTap::closed(int socket) {
 }
 
 std::string line_of(const Response& response) {
-  std::string body = body_of(response.bytes);
+  std::string body = final_response(response.bytes).body();
   body.erase(body.find_last_not_of("\r\n") + 1);
   std::ranges::replace_if(body, [](unsigned char byte) { return byte < ' '; }, ' ');
   return fmt::format("{} {} {}", response.status, response.request, body);

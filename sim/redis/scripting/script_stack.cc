@@ -1,15 +1,15 @@
 // Switches stacks with Boost.Context, which unlike swapcontext() makes no system call.
 //
 // Debian's build of its `fiber` class does not tell the sanitizers about a switch, so exceptions on
-// a fiber cause false ASan errors. This file therefore calls the two functions below that class,
-// and annotates each switch itself.
+// a fiber cause false ASan errors. This file therefore annotates each switch itself.
 #include "sim/redis/scripting/script_stack.h"
 
 #include <sys/mman.h>
 
-#include <boost/context/detail/fcontext.hpp>
+#include <boost/context/fiber.hpp>
 #include <cstddef>
 #include <new>
+#include <utility>
 
 #include <holdfast/detail/assert.h>
 
@@ -36,7 +36,7 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-namespace context = boost::context::detail;
+namespace context = boost::context;
 
 // The stack has the usual size of a main thread's stack, with a guard region below it. Untouched
 // pages use no memory.
@@ -60,9 +60,26 @@ class StackMemory {
   void* begin_;
 };
 
+// The stack allocator of a fiber that borrows its memory.
+struct BorrowedStack {
+  context::stack_context allocate() const {
+    context::stack_context stack;
+    stack.size = kStackSize;
+    stack.sp = static_cast<std::byte*>(bottom) + kStackSize;
+    return stack;
+  }
+  void deallocate(context::stack_context&) const noexcept {}
+  void* bottom;
+};
+
 // An execution context and its sanitizer state.
 struct Fiber {
-  context::fcontext_t suspended = nullptr;  // Where it goes on.
+  Fiber() : suspended() {}
+  // An idle worker owns nothing. Its destructor would unwind it, in a switch without annotations.
+  ~Fiber() {}  // NOLINT(modernize-use-equals-default): the union would delete it.
+  union {
+    context::fiber suspended;  // Where it goes on.
+  };
 #ifdef HOLDFAST_ASAN_STACKS
   void* fake_stack = nullptr;
   const void* bottom = nullptr;
@@ -74,22 +91,22 @@ struct Fiber {
 };
 
 // Completes a switch from `other` to `self`.
-void arrive_at_stack([[maybe_unused]] Fiber& self, Fiber& other, context::transfer_t transfer) {
+void arrive_at_stack([[maybe_unused]] Fiber& self, Fiber& other, context::fiber&& left) {
 #ifdef HOLDFAST_ASAN_STACKS
   __sanitizer_finish_switch_fiber(self.fake_stack, &other.bottom, &other.size);
 #endif
-  other.suspended = transfer.fctx;
+  other.suspended = std::move(left);
 }
 
-// Goes on in `to`, and returns when that switches back. A fiber that starts receives `data`.
-void switch_stacks(Fiber& from, Fiber& to, void* data) {
+// Goes on in `to`, and returns when that switches back.
+void switch_stacks(Fiber& from, Fiber& to) {
 #ifdef HOLDFAST_ASAN_STACKS
   __sanitizer_start_switch_fiber(&from.fake_stack, to.bottom, to.size);
 #endif
 #ifdef HOLDFAST_TSAN_STACKS
   __tsan_switch_to_fiber(to.fiber, 0);
 #endif
-  arrive_at_stack(from, to, context::jump_fcontext(to.suspended, data));
+  arrive_at_stack(from, to, std::move(to.suspended).resume());
 }
 
 }  // namespace
@@ -104,14 +121,21 @@ struct ScriptStack::Contexts {
   bool finished = true;
 
   Contexts() {
-    void* const top = static_cast<std::byte*>(memory.stack()) + kStackSize;
-    worker.suspended = context::make_fcontext(top, kStackSize, &Contexts::worker_main);
 #ifdef HOLDFAST_ASAN_STACKS
     worker.bottom = memory.stack();
     worker.size = kStackSize;
 #endif
 #ifdef HOLDFAST_TSAN_STACKS
+    // The constructor below visits the new stack, and leaves a frame there.
+    caller.fiber = __tsan_get_current_fiber();
     worker.fiber = __tsan_create_fiber(0);
+    __tsan_switch_to_fiber(worker.fiber, 0);
+#endif
+    worker.suspended = context::fiber(
+        std::allocator_arg, BorrowedStack{memory.stack()},
+        [this](context::fiber&& left) -> context::fiber { worker_main(std::move(left)); });
+#ifdef HOLDFAST_TSAN_STACKS
+    __tsan_switch_to_fiber(caller.fiber, 0);
 #endif
   }
   ~Contexts() {
@@ -122,22 +146,21 @@ struct ScriptStack::Contexts {
   Contexts(const Contexts&) = delete;
   Contexts& operator=(const Contexts&) = delete;
 
-  static void worker_main(context::transfer_t transfer) {
-    auto& self = *static_cast<Contexts*>(transfer.data);
-    arrive_at_stack(self.worker, self.caller, transfer);
+  [[noreturn]] void worker_main(context::fiber&& left) {
+    arrive_at_stack(worker, caller, std::move(left));
     while (true) {
-      self.work(self.argument);
-      self.finished = true;
-      self.to_caller();
+      work(argument);
+      finished = true;
+      to_caller();
     }
   }
-  void to_caller() { switch_stacks(worker, caller, this); }
+  void to_caller() { switch_stacks(worker, caller); }
   bool to_worker() {
 #ifdef HOLDFAST_TSAN_STACKS
     caller.fiber = __tsan_get_current_fiber();
 #endif
     running = true;
-    switch_stacks(caller, worker, this);
+    switch_stacks(caller, worker);
     running = false;
     return finished;
   }

@@ -69,6 +69,11 @@ TEST(Wrap, BreaksAtSpacesAndSplitsLongWords) {
   EXPECT_EQ(wrap("\u00FC\u00FC \u00FC", 2), (std::vector<std::string>{"\u00FC\u00FC", "\u00FC"}));
 }
 
+TEST(Wrap, CountsWideCharactersTwiceAndAccentsNotAtAll) {
+  EXPECT_EQ(wrap("库存锁", 5), (std::vector<std::string>{"库存", "锁"}));
+  EXPECT_EQ(padded("e\u0301", 2), "e\u0301 ");
+}
+
 TEST(Shortened, KeepsWholeCharacters) {
   EXPECT_EQ(shortened("\u00FC\u00FC\u00FC", 2), "\u00FC\u2026");
   EXPECT_EQ(shortened("abc", 3), "abc");
