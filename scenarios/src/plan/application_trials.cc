@@ -13,7 +13,6 @@
 #include "scenarios/src/traffic/exercise.h"
 #include "scenarios/src/traffic/misuse.h"
 #include "scenarios/src/util/memo.h"
-#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::plan {
 namespace {
@@ -143,13 +142,12 @@ bool gets_requests(const model::ClientSpec& client) { return !client.program->re
 // its own load, for example because its check expects an empty stock or exactly two copies. That
 // check would fail without any fault or misuse, which must not count as a bug.
 bool tolerates(const Subject& subject, model::Load load) try {
-  const auto scenario = subject.scenario_of({.workload = *subject.workload, .load = load});
-  if (!scenario) return false;
-  simulated::SimRun run(*scenario);
-  if (run.run(kTrialSeed).jobs == 0) return false;
+  const auto seen = probe(subject.scenario_of({.workload = *subject.workload, .load = load}));
+  if (!seen) return false;
+  if (seen->jobs == 0) return false;
 
   bool has_failed = false, is_explained = false;
-  for (const history::Event& event : run.history().events) {
+  for (const history::Event& event : seen->history().events) {
     using enum history::Kind;
     has_failed |=
         event.is(check_returned) && event.check_outcome() != history::CheckOutcome::passed;
@@ -361,10 +359,9 @@ class OrdinaryTrials {
 std::vector<std::string> attacked_copies(const Subject& subject) {
   static util::Memo<std::string, std::vector<std::string>> copies;
   return copies.get(subject.scenario.file + subject.setup, [&] {
-    simulated::SimRun run(subject.scenario);
-    run.run(kTrialSeed);
-    return programs(without_scripts(subject.scenario, run.traffic().scripts), ProgramRole::copy,
-                    model::kMaxDriverClients);
+    const auto seen = probe(subject.scenario);
+    return programs(without_scripts(subject.scenario, seen->run.traffic().scripts),
+                    ProgramRole::copy, model::kMaxDriverClients);
   });
 }
 
@@ -393,23 +390,22 @@ bool omits_weaknesses(const Subject& subject, const FaultFilter& filter) {
 
 std::vector<PlannedTrial> application_trials(const Subject& subject, const FaultFilter& filter) {
   std::vector<PlannedTrial> plan{{"", "", "no fault", {*subject.workload}}};
-  simulated::SimRun run(subject.scenario);
-  const bool had_jobs = run.run(kTrialSeed).jobs > 0;
+  const auto seen = probe(subject.scenario);
   if (const auto [program, reason] =
-          traffic::find_idleness(subject.scenario, {run.history(), run.traffic()});
+          traffic::find_idleness(subject.scenario, {seen->history(), seen->run.traffic()});
       program) {
     throw external::Failure(program->program->launch, external::Failure::kRejected, reason);
   }
-  if (!had_jobs) return plan;
-  plan.front().exercise = describe_exercise(run.traffic());
+  if (seen->jobs == 0) return plan;
+  plan.front().exercise = describe_exercise(seen->run.traffic());
 
   // The narrow windows come first, because a load test does not find them.
-  for (const traffic::Work& gap : find_gaps(run.traffic())) {
+  for (const traffic::Work& gap : find_gaps(seen->run.traffic())) {
     const std::string& client = subject.scenario.clients[gap.write->request->actor - 1U].name;
-    if (!run.traffic().scripts.contains(client)) add_gap(subject, gap, plan);
+    if (!seen->run.traffic().scripts.contains(client)) add_gap(subject, gap, plan);
   }
   const bool has_requests = std::ranges::any_of(subject.scenario.clients, gets_requests);
-  const std::vector<Site> sites = sites_of(subject.scenario, run.traffic());
+  const std::vector<Site> sites = sites_of(subject.scenario, seen->run.traffic());
   plan.front().has_sites = !sites.empty();
   for (const Site& site : sites) {
     if (site.missing_ttl) add_crash(subject, site, has_requests, plan);
@@ -418,17 +414,17 @@ std::vector<PlannedTrial> application_trials(const Subject& subject, const Fault
   // A search that includes weaknesses starts with the trials of a search for bugs only, so that it
   // finds at least the same bugs.
   const bool only_for_bugs = omits_weaknesses(subject, filter);
-  OrdinaryTrials ordinary(subject, run.traffic(), plan);
+  OrdinaryTrials ordinary(subject, seen->run.traffic(), plan);
   if (has_requests) ordinary.add_bursts();
   if (ordinary.has_own_jobs()) ordinary.add_starts_after_expiry();
-  ordinary.add_start_during_job(run.traffic());
+  ordinary.add_start_during_job(seen->run.traffic());
   const bool is_brief = has_requests && !ordinary.has_own_jobs();
   is_brief ? ordinary.add_what_bursts_miss() : ordinary.add_all_conditions();
   ordinary.add_third_copy();
   if (is_brief && !only_for_bugs) ordinary.add_all_conditions();
 
   TrialParts parts(subject);
-  const std::set<Duration> ttls = ttls_of(subject.scenario, run.traffic());
+  const std::set<Duration> ttls = ttls_of(subject.scenario, seen->run.traffic());
   parts.ttl = ttls.empty() ? subject.scenario.until : *ttls.rbegin();
   std::ranges::move(site_trials(subject, parts, sites, only_for_bugs), std::back_inserter(plan));
 

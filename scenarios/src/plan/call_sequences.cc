@@ -9,7 +9,6 @@
 
 #include "reports/check/thresholds.h"
 #include "scenarios/src/model/guarding_keys.h"
-#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::plan {
 namespace {
@@ -334,18 +333,16 @@ void overlap_calls(const Subject& subject, const Schedule::Place& first,
                    const Schedule::Place& second, Trial& trial) {
   Trial prefix = trial;
   prefix.workload.until_ms = second.at.count();
-  const auto scenario = subject.scenario_of(prefix);
-  if (!scenario) return;
-  simulated::SimRun run(*scenario);
-  run.run(kTrialSeed);
-  const history::History& history = run.history();
+  const auto seen = probe(subject.scenario_of(prefix));
+  if (!seen) return;
+  const history::History& history = seen->history();
 
-  const std::string& process = process_of(*scenario, first.caller);
+  const std::string& process = process_of(seen->scenario, first.caller);
   const history::Exchange* last = nullptr;
   for (const history::Exchange& one : history.exchanges.value()) {
     const bool is_of_call =
         history.actors[one.process] == process && Duration(one.begin) >= first.at;
-    const bool is_for_lock = find_server(*scenario, history.nodes[one.node]) != nullptr;
+    const bool is_for_lock = find_server(seen->scenario, history.nodes[one.node]) != nullptr;
     if (is_of_call && is_for_lock && one.outcome == history::Exchange::Outcome::answered) {
       last = &one;
     }
@@ -355,7 +352,7 @@ void overlap_calls(const Subject& subject, const Schedule::Place& first,
   const Duration sent(last->begin + 1), answered(last->end);
   const model::Delay delay{Duration(check::negligible_delay(history.setup)),
                            model::Direction::to_client};
-  std::vector<std::string> servers = scenario->lock.nodes;
+  std::vector<std::string> servers = seen->scenario.lock.nodes;
   if (servers.size() == 1) servers = {history.nodes[last->node]};  // A cluster has several.
   for (const std::string& server : servers) {
     trial.faults.push_back({delay, process, server, {.at = sent}, answered - sent});

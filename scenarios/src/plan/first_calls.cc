@@ -8,7 +8,6 @@
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/plan/subject.h"
-#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::plan {
 namespace {
@@ -27,48 +26,44 @@ void require_working_calls(const model::Scenario& scenario) {
   const model::DriverSpec& driver = *scenario.lock.driver();
   for (const auto call : {model::Step::Kind::release, model::Step::Kind::extend}) {
     if (call == model::Step::Kind::extend && !external::describe(scenario, driver).extend) return;
-    const auto probe = acquire_and(scenario, {call, "job"});
-    if (!probe) return;
-
-    simulated::SimRun run(*probe);
-    const std::vector<report::OutputLine> output = run.record_messages(kTrialSeed, 0);
-    for (const history::Event& event : run.history().events) {
+    const auto seen = probe(acquire_and(scenario, {call, "job"}), Recording::messages);
+    if (!seen) return;
+    for (const history::Event& event : seen->history().events) {
       if (event.note == 0 || !event.is(acquire_returned, release_returned, renewal_failed)) {
         continue;
       }
       const char* const second = event.is(renewal_failed) ? "extend" : "release";
       std::string text = fmt::format("fails without any fault; its {} throws: {}",
                                      event.is(acquire_returned) ? "acquire" : second,
-                                     report::escape_terminal(run.history().notes[event.note]));
-      for (const report::OutputLine& line : output) {
+                                     report::escape_terminal(seen->history().notes[event.note]));
+      for (const report::OutputLine& line : seen->output) {
         text += "\n  " + report::escape_terminal(line.text);
       }
       throw external::Failure({driver, external::Failure::kBroken, text},
-                              run.history().version_warnings);
+                              seen->history().version_warnings);
     }
   }
 }
 
 std::vector<std::string> find_contradictions(const model::Scenario& scenario) {
   const Duration ttl = scenario.lock.options.ttl;
-  const auto probe = acquire_and(scenario, {.kind = model::Step::Kind::work, .duration = ttl});
-  if (!probe) return {};
-  simulated::SimRun run(*probe);
-  run.record_messages(kTrialSeed, 0);
-  const report::Record record(run.history());
-  if (record.acquired.empty() || !run.history().setup.evidence.server_keys) return {};
+  const auto seen = probe(acquire_and(scenario, {.kind = model::Step::Kind::work, .duration = ttl}),
+                          Recording::messages);
+  if (!seen) return {};
+  const report::Record record(seen->history());
+  if (record.acquired.empty() || !seen->history().setup.evidence.server_keys) return {};
   const report::Grant& holder = record.grants[record.acquired.front()];
   std::vector<std::string> sentences;
 
-  history::Nanos seen = holder.lease;
+  history::Nanos given = holder.lease;
   for (const report::KeySpan& key : record.key_spans) {
-    if (key.deadline > 0 && key.from <= holder.returned.at) seen = key.deadline - key.from;
+    if (key.deadline > 0 && key.from <= holder.returned.at) given = key.deadline - key.from;
   }
-  if (seen < holder.lease - check::lease_margin(holder.lease) ||
-      seen > check::longest_lease(holder.lease)) {
+  if (given < holder.lease - check::lease_margin(holder.lease) ||
+      given > check::longest_lease(holder.lease)) {
     sentences.push_back(fmt::format(R"(The lock gave a key a TTL of {}, but {} says {}. )"
                                     R"(If the lock means that, set "ttl" to it.)",
-                                    report::span(seen / check::kMillisecond * check::kMillisecond),
+                                    report::span(given / check::kMillisecond * check::kMillisecond),
                                     scenario.file, report::span(holder.lease)));
   }
 

@@ -9,7 +9,6 @@
 
 #include "reports/explain/commands.h"
 #include "scenarios/src/plan/trial_parts.h"
-#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::plan {
 namespace {
@@ -17,11 +16,6 @@ namespace {
 using history::Call;
 using history::Nanos;
 using report::SentCommand;
-
-struct Hit {
-  model::Trigger::OnFailpoint point;
-  Nanos at = 0;
-};
 
 // What a command was and did: its name, its script, and whether it changed the lock.
 using Outcome = std::tuple<std::string, std::string, bool>;
@@ -100,10 +94,11 @@ Duration slowest_handover(const report::Record& record) {
 }
 
 // Sets the site's triggers. A failpoint survives more edits of the trial than a time does.
-void set_triggers(Site& site, const history::Message& command, const std::vector<Hit>& hits) {
+void set_triggers(Site& site, const history::Message& command,
+                  const std::vector<FailpointHit>& hits) {
   site.sent = {.at = Duration(command.sent + 1)};
-  const Hit* next_step = nullptr;
-  for (const Hit& hit : hits) {
+  const FailpointHit* next_step = nullptr;
+  for (const FailpointHit& hit : hits) {
     if (hit.point.client != site.client && hit.point.client != site.process) continue;
     if (hit.point.point == Failpoint::protocol_step && hit.at == command.answered) next_step = &hit;
     if (hit.at > command.sent) continue;
@@ -122,14 +117,9 @@ void set_triggers(Site& site, const history::Message& command, const std::vector
 }  // namespace
 
 Sites find_sites(const model::Scenario& scenario, SiteDetail detail, Duration preferred_from) {
-  std::vector<Hit> hits;
-  simulated::SimRun run(scenario);
-  run.observe_failpoints([&](const auto& point, Nanos at) {
-    if (point.command.empty()) hits.push_back({point, at});
-  });
-  run.record_messages(kTrialSeed, 0);
-  if (run.history().events.back().run_end() == history::RunEnd::out_of_budget) return {};
-  const report::Record record(run.history());
+  const auto seen = probe(scenario, Recording::messages);
+  if (seen->history().events.back().run_end() == history::RunEnd::out_of_budget) return {};
+  const report::Record record(seen->history());
 
   std::vector<Occurrence> all = occurrences_in(record, detail);
   const auto sent_at = [](const Occurrence& one) { return one.command.message->sent; };
@@ -150,7 +140,7 @@ Sites find_sites(const model::Scenario& scenario, SiteDetail detail, Duration pr
              .process = record.actor(command.message->client),
              .call = command.call,
              .at = Duration(sent_at(one))});
-    set_triggers(site, *command.message, hits);
+    set_triggers(site, *command.message, seen->hits);
     if (command.call == Call::lease && command.grant->watchdog) {
       site.renews_after = Duration(sent_at(one) - command.grant->returned.at);
     }

@@ -6,7 +6,6 @@
 
 #include "reports/check/thresholds.h"
 #include "scenarios/src/model/read/parse.h"
-#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::plan {
 namespace {
@@ -21,12 +20,9 @@ using model::Trigger;
 // Simulates the trial, and lets its faults end shortly after B has got the lock despite them. The
 // third client calls just after that.
 void heal_during_hold(const Subject& subject, Trial& trial) {
-  const auto scenario = subject.scenario_of(trial);
-  if (!scenario) return;
-
-  simulated::SimRun run(*scenario);
-  run.run(kTrialSeed);
-  const history::History& history = run.history();
+  const auto seen = probe(subject.scenario_of(trial));
+  if (!seen) return;
+  const history::History& history = seen->history();
   const auto fired =
       std::ranges::find(history.events, history::Kind::fault_fired, &history::Event::kind);
   const auto hold = std::find_if(fired, history.events.end(), [&](const history::Event& event) {
@@ -202,12 +198,10 @@ class Situations : TrialParts {
   // A server evicts one of the lock's keys and keeps the others. C comes after A's release.
   void add_evictions() {
     constexpr std::size_t kMostKeys = 4;  // A fair lock has three.
-    const auto probe = with_workload(scenario, {holder(50)}, {}, percent(25));
-    if (!probe) return;
-    simulated::SimRun run(*probe);
-    run.run(kTrialSeed);
+    const auto seen = probe(with_workload(scenario, {holder(50)}, {}, percent(25)));
+    if (!seen) return;
 
-    const std::vector<std::string> keys = run.used_keys();
+    const std::vector<std::string> keys = seen->run.used_keys();
     for (const std::string& evicted : keys | std::views::take(kMostKeys)) {
       if (history::token_text(evicted) != evicted) continue;  // A file cannot name a binary key.
       add("one key evicted",

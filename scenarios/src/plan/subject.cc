@@ -21,7 +21,6 @@
 #include "scenarios/src/model/text/nearest_name.h"
 #include "scenarios/src/model/write/write.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
-#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::plan {
 namespace {
@@ -187,9 +186,8 @@ void keep_shared_keys(Subject& subject, Json document) {
 
 // Runs the scenario's clients, to learn their keys and how long they are active.
 Workload measure_workload(const model::Scenario& scenario) {
-  simulated::SimRun run(scenario);
-  run.run(kTrialSeed);
-  const history::History& history = run.history();
+  const auto seen = probe(scenario);
+  const history::History& history = seen->history();
   const history::Event& end = history.events.back();
 
   Workload workload{.clients = scenario.clients,
@@ -242,32 +240,31 @@ void probe_lock(Subject& subject) {
                                         acquire_step(scenario, kSecondKey, Ms(ttl)),
                                         timed_step(work, ttl * 3 / 4),
                                         {release, kSecondKey}};
-  Workload probe{.until_ms = rest + 3 * ttl};
+  Workload load{.until_ms = rest + 3 * ttl};
   for (int permit = 0; permit < scenario.lock.permits; ++permit) {
-    probe.clients.push_back({.name = unused_name(scenario, probe.clients, "A"), .steps = holder});
+    load.clients.push_back({.name = unused_name(scenario, load.clients, "A"), .steps = holder});
   }
-  probe.clients.push_back({.name = unused_name(scenario, probe.clients, "B"),
-                           .steps = {timed_step(sleep, rest + ttl / 4),
-                                     acquire_step(scenario, kFirstKey, {}),
-                                     {release, kFirstKey}}});
+  load.clients.push_back({.name = unused_name(scenario, load.clients, "B"),
+                          .steps = {timed_step(sleep, rest + ttl / 4),
+                                    acquire_step(scenario, kFirstKey, {}),
+                                    {release, kFirstKey}}});
   subject.has_fixed_key = true;
-  auto trial = subject.scenario_of({probe});
+  auto trial = subject.scenario_of({load});
   if (!trial) return;
   trial->guarded.clear();
 
-  simulated::SimRun run(*trial);
-  run.record_messages(kTrialSeed, 0);
-  const report::Record record(run.history());
+  const auto seen = probe(trial, Recording::messages);
+  const report::Record record(seen->history());
   if (has_nested_second_key(record)) {
     subject.has_fixed_key = false;
   } else if (std::ssize(record.acquired) == 3 * scenario.lock.permits + 1) {
     // B must not have had to wait for a holder.
     const report::Grant& last = record.grants[record.acquired.back()];
-    subject.has_fixed_key = last.actor != probe.clients.size() ||
+    subject.has_fixed_key = last.actor != load.clients.size() ||
                             last.returned.at - last.called.at > Duration(Ms(ttl / 4)).count();
   }
   subject.answers_held =
-      !scenario.lock.driver() || std::ranges::any_of(run.history().events, [](const auto& event) {
+      !scenario.lock.driver() || std::ranges::any_of(seen->history().events, [](const auto& event) {
         return event.is(history::Kind::held_returned) &&
                event.held_source() == history::HeldSource::library;
       });
@@ -286,23 +283,22 @@ void probe_polling(Subject& subject) {
   const std::int64_t ttl = to_ms(scenario.lock.options.ttl);
   const model::Step take{.kind = acquire, .target = kFirstKey, .wait = Ms(ttl)};
   const check::Interval measured{Duration(Ms(ttl / 5)).count(), Duration(Ms(ttl / 2)).count()};
-  Workload probe{.until_ms = ttl / 2};
+  Workload load{.until_ms = ttl / 2};
   for (int permit = 0; permit < scenario.lock.permits; ++permit) {
-    probe.clients.push_back({.name = unused_name(scenario, probe.clients, "A"),
-                             .steps = {take, timed_step(work, ttl), {release, kFirstKey}}});
+    load.clients.push_back({.name = unused_name(scenario, load.clients, "A"),
+                            .steps = {take, timed_step(work, ttl), {release, kFirstKey}}});
   }
-  probe.clients.push_back({.name = unused_name(scenario, probe.clients, "B"),
-                           .steps = {timed_step(sleep, ttl / 10), take, {release, kFirstKey}}});
-  const auto trial = subject.scenario_of({probe});
+  load.clients.push_back({.name = unused_name(scenario, load.clients, "B"),
+                          .steps = {timed_step(sleep, ttl / 10), take, {release, kFirstKey}}});
+  const auto trial = subject.scenario_of({load});
   if (!trial || measured.empty()) return;
 
   // An attempt may have several commands, so count only those that follow a sleep.
-  simulated::SimRun run(*trial);
-  run.run(kTrialSeed);
+  const auto seen = probe(trial);
   std::int64_t polls = 0;
   history::Nanos previous = 0;
-  for (const history::Exchange& one : run.history().exchanges.value()) {
-    if (one.process != probe.clients.size()) continue;
+  for (const history::Exchange& one : seen->history().exchanges.value()) {
+    if (one.process != load.clients.size()) continue;
     const bool follows_sleep = one.begin - std::exchange(previous, one.begin) > check::kBusyGap;
     if (follows_sleep && one.begin >= measured.begin) ++polls;
   }
@@ -347,12 +343,9 @@ std::string Subject::stored_key(const std::string& name) const {
       .name = "A",
       .steps = {{.kind = model::Step::Kind::acquire, .target = name, .wait = ttl},
                 {.kind = model::Step::Kind::release, .target = name}}};
-  const auto probe = scenario_of({{.clients = {client}, .until_ms = 3 * to_ms(ttl)}});
-  if (!probe) return name;
-
-  simulated::SimRun run(*probe);
-  run.run(kTrialSeed);
-  const std::vector<std::string>& keys = run.history().setup.locks.front().keys;
+  const auto seen = probe(scenario_of({{.clients = {client}, .until_ms = 3 * to_ms(ttl)}}));
+  if (!seen) return name;
+  const std::vector<std::string>& keys = seen->history().setup.locks.front().keys;
   const bool is_usable = !keys.empty() && history::token_text(keys.front()) == keys.front();
   return is_usable ? keys.front() : name;
 }

@@ -11,13 +11,10 @@
 
 #include "reports/check/finding_name.h"
 #include "scenarios/src/model/model.h"
+#include "scenarios/src/plan/probe.h"
 #include "scenarios/src/plan/workload.h"
 
 namespace holdfast::plan {
-
-// The seed of a trial, unless its result is a matter of luck. Most trials vary their clients
-// instead.
-inline constexpr std::uint64_t kTrialSeed = 1;
 
 struct Trial {
   Workload workload;

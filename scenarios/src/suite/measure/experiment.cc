@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "reports/diagnose/record.h"
-#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::suite {
 namespace {
@@ -123,13 +122,10 @@ std::optional<Duration> measure_timeout(const Stage& stage) {
     return stage.parts.on_masters(held, "A", at.onset.when, stage.parts.ttl);
   }};
   const Onset sent{kInAcquire, plan::at_hit("A", Failpoint::command_sent, 1)};
-  const auto scenario =
-      stage.scenario_of({.form = &silence, .onset = sent, .job = stage.short_job, .waits = false});
-  if (!scenario) return std::nullopt;
-
-  simulated::SimRun run(*scenario);
-  run.run(plan::kTrialSeed);
-  const history::History& history = run.history();
+  const auto seen = plan::probe(
+      stage.scenario_of({.form = &silence, .onset = sent, .job = stage.short_job, .waits = false}));
+  if (!seen) return std::nullopt;
+  const history::History& history = seen->history();
   const auto fired =
       std::ranges::find(history.events, history::Kind::fault_fired, &history::Event::kind);
   if (fired == history.events.end()) return std::nullopt;
@@ -155,22 +151,19 @@ std::optional<Duration> measure_timeout(const Stage& stage) {
 
 Stage::Stage(const plan::Subject& tested) : subject(tested), parts(tested) {
   const FaultForm no_fault;
-  const auto scenario = scenario_of({.form = &no_fault, .job = short_job});
-  if (!scenario) return;
-
-  simulated::SimRun run(*scenario);
-  run.run(plan::kTrialSeed);
-  const report::Record record(run.history());
+  const auto seen = plan::probe(scenario_of({.form = &no_fault, .job = short_job}));
+  if (!seen) return;
+  const report::Record record(seen->history());
   Duration acquire{};
   for (const check::GrantIndex index : record.acquired) {
     const check::Grant& grant = record.grants[index];
     acquire = std::max(acquire, Duration(grant.returned.at - grant.called.at));
   }
 
-  round_trip = std::max(Ms(1), ceil<Ms>(Duration(run.history().setup.slowest_round_trip)));
+  round_trip = std::max(Ms(1), ceil<Ms>(Duration(seen->history().setup.slowest_round_trip)));
   lead = ceil<Ms>(acquire) + 2 * round_trip;  // One is for the read, and one for jitter.
   short_job = 3 * lead;  // One lead for A's grant, one for a rival's attempt, and one to spare.
-  keys = run.used_keys();
+  keys = seen->run.used_keys();
   timeout = measure_timeout(*this);
 }
 

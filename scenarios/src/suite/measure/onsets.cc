@@ -4,7 +4,6 @@
 
 #include "reports/explain/commands.h"
 #include "scenarios/src/plan/sites.h"
-#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::suite {
 namespace {
@@ -14,9 +13,8 @@ using plan::at_hit;
 // Returns the times, counted from A's grant, at which A sends its first renewal, and the renewal
 // that ends its longest silence. Returns only one if they are the same, and none without renewals.
 std::vector<Duration> critical_renewals(const Stage& stage, const model::Scenario& scenario) {
-  simulated::SimRun run(scenario);
-  run.record_messages(plan::kTrialSeed, 0);
-  const report::Record record(run.history());
+  const auto seen = plan::probe(scenario, plan::Recording::messages);
+  const report::Record record(seen->history());
 
   std::vector<Duration> renewals;
   Duration previous{}, longest = stage.round_trip;
