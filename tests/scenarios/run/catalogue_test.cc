@@ -49,7 +49,9 @@ std::string summary(const report::ScenarioResult& result) {
 class Catalogue : public testing::TestWithParam<std::string> {};
 
 TEST_P(Catalogue, MeetsItsExpectationsInTheSimulatedWorld) {
-  const Scenario scenario = parse(GetParam());
+  Scenario scenario = parse(GetParam());
+  // A phrase also allows the steps that lead to its harm. The catalogue must name each of them.
+  scenario.outcome_text.clear();
   if (!scenario.sim) return;
   const auto tally = run::tally_seeds(scenario, {1, 50});
   const auto result = run::conclude(scenario, history::World::sim, 1, tally);
