@@ -196,9 +196,9 @@ std::optional<Gap> why_incomplete(const Coverage& coverage) {
   return std::nullopt;
 }
 
-bool passes_test(const Coverage& coverage, bool has_failing_finding, bool has_failing_table) {
-  if (has_failing_finding || has_failing_table || coverage.stopped_at_bug) return false;
-  return !why_untested(coverage) && !why_incomplete(coverage);
+bool fails_as_a_whole(const Coverage& coverage, bool has_failing_finding, bool has_no_limits) {
+  if (has_no_limits || why_incomplete(coverage)) return true;
+  return !has_failing_finding && (coverage.stopped_at_bug || why_untested(coverage));
 }
 
 }  // namespace holdfast::engine

@@ -12,8 +12,7 @@
 //   4. A file fails if its runs tested nothing. So does a scenario with too few runs that went as
 //      it intends, and a test that did not finish its plan, as with a small --budget.
 //   5. A sweep counts violations, and they do not fail it. If the user has passed --target, it
-//   fails
-//      unless some value is shown to meet that.
+//      fails unless some value is shown to meet that.
 #pragma once
 
 #include <cstdint>
@@ -116,7 +115,9 @@ inline bool fails_row(bool misses_requirement, bool is_worse, bool updates_basel
 inline bool lacks_limits(bool is_in_ci, bool has_baseline, bool has_requirement) {
   return is_in_ci && !has_baseline && !has_requirement;
 }
-bool passes_test(const Coverage& coverage, bool has_failing_finding, bool has_failing_table);
+// Returns true if the test fails as a whole, whatever its findings and rows are. A test passes if
+// neither this, nor a finding, nor a row fails it. JUnit has one test case for each of those.
+bool fails_as_a_whole(const Coverage& coverage, bool has_failing_finding, bool has_no_limits);
 
 // -- `holdfast sweep`
 

@@ -59,10 +59,14 @@ std::string TestResult::why_untested() const {
                                                                          : "";
 }
 
+bool TestResult::fails_as_a_whole() const {
+  return engine::fails_as_a_whole(
+      result.coverage(), std::ranges::any_of(findings, &ExplainedExample::fails), lacks_limits());
+}
+
 bool TestResult::has_passed() const {
-  return engine::passes_test(result.coverage(),
-                             std::ranges::any_of(findings, &ExplainedExample::fails),
-                             misses_requirement() || is_worse() || lacks_limits());
+  return !fails_as_a_whole() && std::ranges::none_of(findings, &ExplainedExample::fails) &&
+         !misses_requirement() && !is_worse();
 }
 
 bool TestResult::misses_requirement() const {

@@ -16,7 +16,6 @@ using search::ExplainedExample;
 using search::PlannedRun;
 using search::SearchResult;
 
-// The search of one file.
 struct TestResult {
   std::string name;
   SearchResult result;
@@ -43,7 +42,8 @@ struct TestResult {
   bool misses_requirement() const;  // Returns true if any row does.
   bool is_worse() const;            // Returns true if any row fails only because of the baseline.
   bool lacks_limits() const;        // Returns true if the test fails because no figure has a limit.
-  bool has_passed() const;          // Asks engine/gate.h.
+  bool fails_as_a_whole() const;    // Asks engine/gate.h.
+  bool has_passed() const;
   // Returns the names of the failing findings and rows, or what was not tested, or "" if the test
   // passed.
   std::string why_failed() const;

@@ -83,8 +83,7 @@ report::Report as_report(const std::vector<TestResult>& results) {
     search.description = "A search of " + counted(one.result.totals.runs, "run");
     search.world = history::World::sim;
     search.interrupted = one.was_interrupted;
-    search.met = one.why_untested().empty() && one.result.why_incomplete().empty() &&
-                 !one.was_interrupted && !one.lacks_limits();
+    search.met = !one.fails_as_a_whole();
     search.expectation_text = "all planned runs test the lock";
     search.verdict_text = one.headline();
     for (const auto& warning : one.result.totals.version_warnings) {
