@@ -36,9 +36,9 @@ Faults faults_at(TrialParts parts, const Site& site, MenuFault entry) {
     case MenuFault::one_error:  // The fault ends before the client can react to the error.
       if (site.round_trip == Duration::zero()) return {};
       return parts.on_masters(rejected_writes(), process, site.sent, site.round_trip);
-    case MenuFault::lost_reply:
+    case MenuFault::dropped_reply:
       return parts.on_masters(model::DropReply{.then_reset = true}, process, site.sent);
-    case MenuFault::lost_key:
+    case MenuFault::eviction:
       return parts.on_masters(model::Flush{}, "", site.answered);
     case MenuFault::cancel:
       if (site.call != history::Call::acquire || !worlds::can_cancel(parts.scenario)) return {};

@@ -21,14 +21,14 @@ enum class MenuFault : std::uint8_t {
   crash,
   error,
   one_error,
-  lost_reply,
-  lost_key,
+  dropped_reply,
+  eviction,
   cancel,
 };
 inline constexpr std::array kMenuNames{
-    "slow reply", "long pause",  "late reply", "short pause", "late request",
-    "restart",    "release now", "crash",      "error",       "one error",
-    "lost reply", "lost key",    "cancel",
+    "slow reply",    "long pause",  "late reply", "short pause", "late request",
+    "restart",       "release now", "crash",      "error",       "one error",
+    "dropped reply", "eviction",    "cancel",
 };
 
 // Lengths in percent of the TTL. A long fault outlasts the key by 30 %, during which a waiter takes

@@ -5,6 +5,7 @@
 
 #include "scenarios/src/plan/draw.h"
 #include "scenarios/src/plan/fault_menu.h"
+#include "scenarios/src/util/memo.h"
 
 namespace holdfast::plan {
 namespace {
@@ -29,7 +30,8 @@ class Pairs {
  public:
   Pairs(const Subject& subject, const TrialParts& parts, FaultFilter filter, std::uint64_t seed)
       : subject_(subject), parts_(parts), filter_(std::move(filter)), seed_(seed) {
-    if (filter_.max_faults >= 2) firsts_ = with_next_fault({holder_and_waiter(parts)}, 0);
+    const Trial plain{holder_and_waiter(parts)};
+    if (filter_.max_faults >= 2) firsts_ = with_next_fault(plain, sites_in(plain), 0);
   }
 
   bool empty() const { return firsts_.empty(); }
@@ -41,7 +43,8 @@ class Pairs {
     const std::uint64_t first = visit % firsts_.size(), round = visit / firsts_.size();
     const std::uint64_t second = round * kPairsPerFirstFault + number % kPairsPerFirstFault;
 
-    std::vector<Trial> pairs = with_next_fault(firsts_[first], 1 + first);
+    const Sites sites = later_sites_.get(first, [&] { return sites_in(firsts_[first]); });
+    std::vector<Trial> pairs = with_next_fault(firsts_[first], sites, 1 + first);
     if (second >= pairs.size()) return std::nullopt;
     return std::move(pairs[second]);
   }
@@ -70,15 +73,18 @@ class Pairs {
     return all;
   }
 
-  // Simulates `trial`. Returns it with each fault of the menu at each site from its last fault on,
-  // in an order that depends on `stream`.
-  std::vector<Trial> with_next_fault(const Trial& trial, std::uint64_t stream) const {
+  Sites sites_in(const Trial& trial) const {
     const auto scenario = subject_.scenario_of(trial);
-    if (!scenario) return {};
+    return scenario ? find_sites(*scenario, SiteDetail::command, trial.exact_timers_until)
+                    : Sites();
+  }
 
+  // Returns `trial` with each fault of the menu at each of its sites from its last fault on, in an
+  // order that depends on `stream`.
+  std::vector<Trial> with_next_fault(const Trial& trial, const Sites& sites,
+                                     std::uint64_t stream) const {
     std::vector<Trial> all;
-    for (const Site& site :
-         find_sites(*scenario, SiteDetail::command, trial.exact_timers_until).all) {
+    for (const Site& site : sites.all) {
       if (site.at < trial.exact_timers_until) continue;
       for (std::size_t entry = 0; entry < kMenuNames.size(); ++entry) {
         for (const Faults& faults :
@@ -102,6 +108,7 @@ class Pairs {
   const FaultFilter filter_;
   const std::uint64_t seed_;
   std::vector<Trial> firsts_;
+  mutable util::Memo<std::uint64_t, Sites> later_sites_;  // By the index in firsts_.
 };
 
 }  // namespace

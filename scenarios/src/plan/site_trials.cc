@@ -94,7 +94,7 @@ std::vector<Base> generated_bases(const TrialParts& parts) {
   bases.push_back(
       {"newcomer",
        parts.workload({parts.warmed_up(parts.extending(parts.holder(10), 1)), newcomer}),
-       {lost_reply}});
+       {dropped_reply}});
   bases.back().is_warmed_up = true;
 
   // A failed call leaves A's key behind, and A's next turn outlasts what remains of its TTL.
@@ -107,14 +107,14 @@ std::vector<Base> generated_bases(const TrialParts& parts) {
   // comes back. A outlasts its first renewal by a TTL, in case a lost reply ends its watchdog.
   bases.push_back({"two clients",
                    parts.workload({long_turn(parts, 200), quitter(parts, "B", {}, 10)}),
-                   {long_pause, crash, lost_reply, lost_key},
+                   {long_pause, crash, dropped_reply, eviction},
                    /*has_error_paths=*/true});
   if (!worlds::can_share_process(parts.scenario)) return bases;
 
   const Clients all = callers(parts);
   bases.push_back({"one process",
                    parts.workload(all),
-                   {long_pause, late_reply, error, lost_reply, lost_key, cancel}});
+                   {long_pause, late_reply, error, dropped_reply, eviction, cancel}});
   // Also try pairs: a third caller could repair the in-process state that the other two corrupt.
   bases.push_back({"holder and waiter in one process", parts.workload({all[0], all[1]}), {cancel}});
   bases.push_back(
@@ -237,7 +237,7 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
                                       std::vector<Site> sites, bool only_for_bugs) {
   using enum MenuFault;
   Base base{.name = "call", .workload = *subject.workload, .sites = {std::move(sites)}};
-  base.menu = {slow_reply, long_pause, short_pause, late_request, crash, lost_reply};
+  base.menu = {slow_reply, long_pause, short_pause, late_request, crash, dropped_reply};
   if (only_for_bugs) {
     base.menu = {slow_reply};
     std::erase_if(base.sites.all, [](const Site& site) { return site.is_sql; });
