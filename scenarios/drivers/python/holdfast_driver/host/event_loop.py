@@ -48,6 +48,7 @@ class Caller:
     def __init__(self, context=None):
         self.context = contextvars.copy_context() if context is None else context
         self._task = self._calls = None  # Both are created by the first awaitable.
+        self.on_cancelled = lambda: None  # Called if the task is cancelled between two calls.
         self._running = None  # The future of the call in progress.
 
     def wait_for(self, awaitable, on_start=None):
@@ -82,7 +83,8 @@ class Caller:
             try:
                 call = await self._calls.get()
             except asyncio.CancelledError:
-                continue  # A library may cancel the holder's task, which has no work to stop.
+                _loop().call_soon(self.on_cancelled)
+                continue
             while hasattr(self._task, "uncancel") and self._task.uncancel():
                 pass
             # The caller's thread may enter the context only after this task has left it.

@@ -102,6 +102,7 @@ class Session:
         self._client = None  # The Store or the acquire function.
         self._connecting = threading.RLock()
         self._leases = {}
+        self._holders = {}  # The caller of each lease.
         self._lost = set()
         # Orders the notifications of other threads after the `return` of their acquire.
         self._notifying = threading.RLock()
@@ -124,6 +125,7 @@ class Session:
         self._serve(0, first)
 
     def _serve(self, number, caller):
+        caller.on_cancelled = functools.partial(self._on_holder_cancelled, caller)
         try:
             while True:
                 self._answer(caller, self._inbox.next_call(number))
@@ -147,6 +149,7 @@ class Session:
             self._send("return", id=call["id"], **result)
             if lease:
                 self._leases[call["id"]] = lease
+                self._holders[call["id"]] = caller
                 if call["id"] in self._lost:
                     self._on_lost(call["id"])
 
@@ -233,6 +236,7 @@ class Session:
     def _release(self, caller, call):
         with self._notifying:
             lease = self._leases.pop(call["lock"])
+            del self._holders[call["lock"]]
         stack = getattr(lease.release, "__self__", None)
         if call.get("throws") and _throw_into(caller, stack, call.get("cancelled")):
             return {"ok": True}
@@ -243,6 +247,13 @@ class Session:
             self._lost.add(lock)
             if lock in self._leases:
                 self._send("lost", lock=lock)
+
+    def _on_holder_cancelled(self, caller):
+        """A library that cancels its holder's task ends the protected code, as after a loss."""
+        with self._notifying:
+            for lock, holder in self._holders.items():
+                if holder is caller and lock not in self._lost:
+                    self._on_lost(lock)
 
     def _on_renewed(self, lock):
         with self._notifying:
