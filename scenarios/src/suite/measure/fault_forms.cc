@@ -123,8 +123,22 @@ Forms minority_outages(const Stage& stage) {
 }
 
 Forms restarts(const Stage& stage, const Fault& effect) {
-  Forms forms{{servers, kWhileHolding | kAtCommands, kAtCommands | kGranted | kBetweenJobs,
-               on_masters(stage, effect)}};
+  Forms forms{{servers, kWhileHolding | kAtCommands,
+               kAtCommands | kGranted | kBeforeRelease | kBetweenJobs, on_masters(stage, effect)}};
+
+  // A server can die after it has saved a key, and before it replies.
+  const auto always_syncs = [&](const std::string& master) {
+    return find_server(stage.subject.scenario, master)->persistence ==
+           model::Persistence::aof_always;
+  };
+  const auto before_reply = [&stage, effect](const Placement& at) {
+    Faults faults = stage.parts.on_masters(effect, "", delayed(at.onset.when, stage.round_trip));
+    std::ranges::move(on_links(stage, model::DropReply{})(at), std::back_inserter(faults));
+    return faults;
+  };
+  if (std::ranges::all_of(stage.parts.masters, always_syncs)) {
+    forms.push_back({servers, 0, kInAcquire, before_reply});
+  }
 
   // A server may just have saved its data, and so keep the key of a call that fails.
   const auto saves_now_and_then = [](const model::ServerSpec& server) {
@@ -190,13 +204,19 @@ class Failovers {
                               delayed(at.onset.when, delay));
       });
     };
+    const auto isolating_holders = [&](Duration delay) {
+      FaultForm isolated = split(PartitionMode::hold, delay, /*keeps_rivals=*/true);
+      isolated.for_overlap = kWhileHolding;
+      isolated.for_recovery = kBetweenJobs;
+      return isolated;
+    };
     Forms forms{split(PartitionMode::refuse, stage_.lead), split(PartitionMode::hold, stage_.lead),
-                split(PartitionMode::hold, stage_.lead, /*keeps_rivals=*/true)};
-    forms.back().for_overlap = kWhileHolding;
-    forms.back().for_recovery = kBetweenJobs;
+                isolating_holders(stage_.lead)};
+    if (is_automatic()) return forms;
 
-    // After one TTL, the key has expired on the replica, although the old master may renew it.
-    if (!is_automatic()) forms.push_back(split(PartitionMode::refuse, stage_.parts.ttl));
+    // After one TTL, the key has expired on the side on which the holder cannot renew it.
+    forms.push_back(split(PartitionMode::refuse, stage_.parts.ttl));
+    forms.push_back(isolating_holders(stage_.parts.ttl + stage_.lead));
     return forms;
   }
 
@@ -227,7 +247,7 @@ class Failovers {
   FaultForm form(Duration promotes_after, std::function<Faults(const Placement&)> faults) const {
     const Phases race = stage_.parts.masters.size() > 1 ? kAfterRace : 0;
     return {.for_overlap = kBeforeAcquire | kWhileHolding | kBetweenJobs | race,
-            .for_recovery = kBeforeAcquire | kBeforeRelease,
+            .for_recovery = kBeforeAcquire | kInAcquire | kBeforeRelease,
             .faults = std::move(faults),
             .promotes_after = promotes_after};
   }

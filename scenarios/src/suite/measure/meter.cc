@@ -17,8 +17,11 @@ constexpr int kLargestFaultInTtls = 2, kLongestJobInTtls = 10;
 // Two callers split the votes of three masters in three of four races, and a failed master is the
 // winner's in two of three. So eight seeds miss that case for one lock in 250.
 constexpr std::uint64_t kSeedsOfRace = 8;
-// The length of an election is luck.
-constexpr std::uint64_t kSeedsOfElection = 3;
+// The length of an election is luck, and varies by about a second: the interval of Sentinel's
+// pings, and twice the random delay of a Cluster replica. If a hold ends that close to the
+// promotion, 30 seeds find a result that one election in ten has, 19 times out of 20.
+constexpr Ms kSpreadOfElections{1'000};
+constexpr std::uint64_t kSeedsOfElection = 3, kSeedsOfCloseElection = 30;
 
 // A renewal that has timed out is sent again, at a time that only the lock knows. These are for
 // how long that packet stays lost. They cover one doubling of TCP's timer in equal ratios.
@@ -157,7 +160,10 @@ class RowMeter {
     const Observation& seen = witness->seen;
     for (const check::Finding& bug : seen.bugs) result_.bugs.try_emplace(bug.key(), witness);
     has_ordered_tokens_ &= seen.has_ordered_tokens;
-    const bool did_work = seen.had_effect && (seen.has_promotion || !needs_promotion(row_));
+    const bool did_work = seen.had_effect && (seen.promotion || !needs_promotion(row_));
+    is_close_ |= seen.promotion && std::ranges::any_of(seen.holds_of_a, [&](const auto& hold) {
+                   return std::chrono::abs(hold.end - *seen.promotion) < kSpreadOfElections;
+                 });
     is_tested_ |= seen.has_harm() || (did_work && seen.is_complete);
 
     ByColumn<WitnessPtr>& witnesses = result_.witnesses;
@@ -326,6 +332,7 @@ class RowMeter {
       experiment.rivals = {{.arrival = Stage::kStart, .job = experiment.job}};
     if (phase == kBetweenJobs) experiment.earlier_jobs = 1;
     experiment.waits = phase != kAfterRace && phase != kBetweenJobs;
+    is_close_ = false;
 
     for (; experiment.seed <= seeds_for(experiment); ++experiment.seed) {
       if (!figures_.has_one_holder && figures_.tolerance == Duration() && !lacks_damage()) return;
@@ -350,7 +357,9 @@ class RowMeter {
     }
     if (phase == kAfterRace || phase == kDuringFsync) return kSeedsOfRace;
     const bool elects = needs_promotion(row_) && plan::failover_ms(stage_.subject.scenario) > 0;
-    return elects ? kSeedsOfElection : 1;
+    if (!elects) return 1;
+    const bool is_undecided = is_close_ && figures_.has_one_holder && !experiment.heals;
+    return is_undecided ? kSeedsOfCloseElection : kSeedsOfElection;
   }
 
   // -- The unused time
@@ -461,6 +470,7 @@ class RowMeter {
   RowMeasurement result_;
   Figures figures_;
   Duration harmful_size_{};  // The smallest so far, once a run had harm.
+  bool is_close_ = false;    // In the current find_overlap(), a hold has ended near a promotion.
   bool is_tested_ = false, has_ordered_tokens_ = true;
 };
 

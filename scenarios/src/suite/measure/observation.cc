@@ -109,11 +109,12 @@ Observation observe(const Stage& stage, const model::Scenario& scenario, std::ui
       .bugs = engine::classify(scenario, record.history, result),
       .is_complete = !record.out_of_budget,
       .had_effect = scenario.faults.empty() || has(Kind::fault_verified),
-      .has_promotion = has(Kind::node_promoted),
       .has_ordered_tokens = result[check::Check::token_order].state != check::State::violated,
       .holds_of_a = holds_of(record, "A")};
   std::erase_if(seen.bugs, [](const check::Finding& one) { return !one.is_bug(); });
 
+  const auto promoted = std::ranges::find(record.history.events, Kind::node_promoted, &Event::kind);
+  if (promoted != record.history.events.end()) seen.promotion = Duration(promoted->at);
   if (seen.measured.two_holders) {
     const check::Finding& overlap = result[check::Check::mutual_exclusion].findings.front();
     seen.before_overlap = Duration(overlap.second.begin - overlap.first.begin);
