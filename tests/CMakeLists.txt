@@ -189,12 +189,12 @@ foreach(name live cli)
 endforeach()
 holdfast_command_test("catalogue: a sample meets its expectations on real Redis" live
   holdfast run gc-pause-fenced redlock-clock-step
-    tests/scenarios/regressions/verdicts/write-arrives-after-clients-finish.json
+    tests/fixtures/scenarios/regressions/verdicts/write-arrives-after-clients-finish.json
     --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-sample)
 holdfast_command_test("regressions: every scenario meets its expectations in simulation" unit
-  holdfast run tests/scenarios/regressions tests/scenarios/servers --seeds 20 --out ${CMAKE_CURRENT_BINARY_DIR}/regressions)
+  holdfast run tests/fixtures/scenarios/regressions tests/fixtures/scenarios/servers --seeds 20 --out ${CMAKE_CURRENT_BINARY_DIR}/regressions)
 holdfast_command_test("regressions: every scenario meets its expectations on real Redis" long-live
-  holdfast run tests/scenarios/regressions --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-regressions)
+  holdfast run tests/fixtures/scenarios/regressions --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-regressions)
 holdfast_command_test("live: connections may use the same source port" long-live
   bash tests/scenarios/worlds/live/source_ports_test.sh $<TARGET_FILE:holdfast>)
 holdfast_command_test("cli: --redis accepts URLs and never reveals the password" live
@@ -270,7 +270,7 @@ foreach(world sim live)
   holdfast_command_test("libraries: every ${world} scenario meets its expectations" drivers
     holdfast run scenarios/comparisons/libraries --world ${world} --out ${CMAKE_CURRENT_BINARY_DIR}/libraries-${world})
   holdfast_command_test("regressions: every ${world} scenario with a driver meets its expectations" drivers
-    holdfast run tests/drivers/regressions --allow-exec --world ${world}
+    holdfast run tests/fixtures/scenarios/drivers --allow-exec --world ${world}
       --out ${CMAKE_CURRENT_BINARY_DIR}/driver-regressions-${world})
 endforeach()
 holdfast_command_test("bug benchmark: the score is strict, and every entry is well-formed" unit

@@ -147,8 +147,8 @@ part_versions() {
   local -A version=([redis-server]=8.4 [valkey-server]=valkey-9)
   for name in redis-server valkey-server; do
     server=$(newer_server "$name")
-    build/release/holdfast run scenarios/catalogue tests/scenarios/regressions/evidence \
-      "tests/scenarios/servers/$name" --world live --redis-server "$server" \
+    build/release/holdfast run scenarios/catalogue tests/fixtures/scenarios/regressions/evidence \
+      "tests/fixtures/scenarios/servers/$name" --world live --redis-server "$server" \
       --out "build/servers/$name-reports" || status=1
     build/release/tests/holdfast_fuzz --queues "${version[$name]}" --server "$server" || status=1
   done

@@ -15,7 +15,7 @@ import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-EXAMPLES, PROGRAMS = ROOT / "scenarios/examples/applications", ROOT / "tests/applications/programs"
+EXAMPLES, PROGRAMS = ROOT / "scenarios/examples/applications", ROOT / "tests/fixtures/applications"
 HOLDFAST = os.path.abspath(sys.argv.pop(1))
 
 

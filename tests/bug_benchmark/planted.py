@@ -8,7 +8,7 @@ from entries import ROOT
 
 EXAMPLES = ROOT / "scenarios/examples/locks"
 CORRECT = ROOT / "tests/lockcore/random/correct"
-DRIVERS = ROOT / "tests/drivers/locks"
+DRIVERS = ROOT / "tests/fixtures/locks/planted"
 
 # The finding that each broken lock must get.
 BROKEN_DRIVERS = {

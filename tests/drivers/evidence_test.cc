@@ -22,12 +22,12 @@ using check::State;
 using nlohmann::json;
 using Names = std::set<std::string_view>;
 
-const std::string kDriverTests = HOLDFAST_SOURCE_DIR "/tests/drivers/";
+const std::string kFixtures = HOLDFAST_SOURCE_DIR "/tests/fixtures/";
 
 check::CheckResult run_once(const std::string& text, const std::string& file,
                             const std::map<std::string, std::string>& set = {}) {
   model::allow_exec();
-  const auto parsed = model::parse_text(text, kDriverTests + file, set);
+  const auto parsed = model::parse_text(text, kFixtures + file, set);
   if (const auto* errors = std::get_if<1>(&parsed)) ADD_FAILURE() << errors->front().text();
   return simulated::SimRun(std::get<0>(parsed)).run(1);
 }
@@ -86,8 +86,8 @@ TEST(Evidence, ProtocolAndDriverGetTheSameVerdictsWithAnyToken) {
 
 TEST(Evidence, CorrectedVersionsOfTheRegressionsPass) {
   const auto corrected = [](const std::string& name) {
-    const std::string file = "regressions/" + name + ".json";
-    return violated_in(run_once(model::read_text_file(kDriverTests + file).value(), file,
+    const std::string file = "scenarios/drivers/" + name + ".json";
+    return violated_in(run_once(model::read_text_file(kFixtures + file).value(), file,
                                 {{"/lock/options/fixed", "true"}}));
   };
   EXPECT_EQ(corrected("gives-up-early"), Names());
@@ -102,7 +102,7 @@ TEST(Evidence, LockThatBlocksWithoutATimeLimitHasNoBug) {
       R"({ "servers": { "n1": {} },
            "lock": { "driver": "waiter-oversleeps.py", "ttl": "2s",
                      "options": { "fixed": true } } })",
-      kDriverTests + "regressions/x.json"));
+      kFixtures + "locks/regressions/x.json"));
   const auto result = search::search(subject, {.filter = {.max_faults = 0}, .runs = 40});
   for (const auto& [group, example] : result.examples)
     EXPECT_FALSE(group.starts_with("bug-")) << group;
@@ -167,7 +167,7 @@ TEST(Evidence, DroppedHandshakeReplyHasNoEffect) {
 
 TEST(Evidence, GeneratedEvictionHitsAHashedKey) {
   model::allow_exec();
-  const std::string file = kDriverTests + "locks/ok-js-watchdog-sha1.json";
+  const std::string file = kFixtures + "locks/planted/ok-js-watchdog-sha1.json";
   const auto subject =
       std::get<search::Subject>(search::parse_subject(model::read_text_file(file).value(), file));
   const auto result = search::search(subject, {.filter = {.kinds = {"evict"}}, .runs = 30});
@@ -176,7 +176,7 @@ TEST(Evidence, GeneratedEvictionHitsAHashedKey) {
 
 TEST(Evidence, NoFaultMakesTheCheckerAccuseACorrectDriver) {
   model::allow_exec();
-  for (const std::string& file : model::json_files(kDriverTests + "locks")) {
+  for (const std::string& file : model::json_files(kFixtures + "locks/planted")) {
     if (file.find("/ok-") == file.npos) continue;
     for (const random::Violation& violation : random::run_correct_lock(file, 1, 25).violations) {
       ADD_FAILURE() << check::name(violation.check) << " in " << violation.file;

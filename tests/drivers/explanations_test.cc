@@ -26,7 +26,7 @@ TEST(LibraryWatchdog, ExpiryIsAttributedToWhatStoppedTheRenewals) {
 report::FaultyCommand command_of(const std::string& name, check::Check check) {
   model::allow_exec();
   const auto scenario = std::get<model::Scenario>(
-      model::parse_file(HOLDFAST_SOURCE_DIR "/tests/drivers/regressions/" + name + ".json"));
+      model::parse_file(HOLDFAST_SOURCE_DIR "/tests/fixtures/scenarios/drivers/" + name + ".json"));
   const report::ViolationRun run = record_violation(scenario, 1, "");
   return report::explain(run.history, run.check_result, check).command;
 }

@@ -21,7 +21,7 @@ namespace {
 namespace fs = std::filesystem;
 
 std::vector<std::string> simulated_drivers() {
-  std::vector<std::string> names = {HOLDFAST_SOURCE_DIR "/tests/drivers/locks/node-redis.cjs"};
+  std::vector<std::string> names = {HOLDFAST_SOURCE_DIR "/tests/fixtures/locks/node-redis.cjs"};
   for (const char* folder : {"node", "python", "php", "go", "java", "cpp"}) {
     for (const auto& entry : fs::directory_iterator(drivers_folder() / folder / "drivers")) {
       const std::string stem = entry.path().stem();

@@ -17,4 +17,4 @@ done
 install_missing python3-venv
 [ -x "$target/python/bin/pip" ] || /usr/bin/python3 -m venv "$target/python"
 quietly "$target/python/bin/pip" install -r tests/drivers/requirements.txt
-(cd tests/drivers && quietly npm ci --ignore-scripts)
+(cd tests/fixtures/locks && quietly npm ci --ignore-scripts)

@@ -25,7 +25,7 @@ std::string group_with(const nlohmann::json& options,
                                            { "release": "k" } ] } ],
           "B": [ { "sleep": "600ms" }, { "acquire": "k", "wait": "9s" }, { "work": "1500ms" },
                  { "release": "k" } ] } })",
-      HOLDFAST_SOURCE_DIR "/tests/drivers/explore/own.json", {{"/lock/options", options.dump()}}));
+      HOLDFAST_SOURCE_DIR "/tests/fixtures/locks/own.json", {{"/lock/options", options.dump()}}));
   const auto scenario = subject.scenario_of({subject.workload.value(), faults}).value();
   simulated::SimRun run(scenario);
   const auto violations = engine::classify(scenario, run.history(), run.run(kTrialSeed));
@@ -59,7 +59,7 @@ TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {
         "clients": { "A": [ { "acquire": "k", "wait": "0s" }, { "release": "k" } ] },
         "lock": { "driver": "reused_token.py", "ttl": "200ms", "retry": "100ms",
                   "options": { "value": "{}" } } })",
-      HOLDFAST_SOURCE_DIR "/tests/drivers/explore/own.json"));
+      HOLDFAST_SOURCE_DIR "/tests/fixtures/locks/own.json"));
   const SearchResult result = search(subject, {.filter = {{"drop_reply"}, 1},
                                                .check = check::Check::bounded_calls,
                                                .has_random_runs = false});
@@ -72,7 +72,8 @@ TEST(OwnLock, SemaphoreIsCorrectWithItsOwnPermitsAndRejectedWithOthers) {
   const auto search_with = [](const std::string& permits) {
     const auto subject = std::get<Subject>(parse_subject(
         R"({ "servers": { "n1": {} }, "lock": { "driver": "two-permits.js", "ttl": "10s" } })",
-        HOLDFAST_SOURCE_DIR "/tests/drivers/regressions/own.json", {{"/lock/permits", permits}}));
+        HOLDFAST_SOURCE_DIR "/tests/fixtures/locks/regressions/own.json",
+        {{"/lock/permits", permits}}));
     return search(subject, {.filter = {{}, 0}, .runs = 20});
   };
   const SearchResult result = search_with("2");

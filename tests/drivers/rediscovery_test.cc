@@ -13,7 +13,7 @@ namespace {
 
 void expect_rediscovery(const std::string& name, const std::string& group,
                         bool needs_fault = true) {
-  const std::string file = HOLDFAST_SOURCE_DIR "/tests/drivers/explore/" + name + ".json";
+  const std::string file = HOLDFAST_SOURCE_DIR "/tests/fixtures/locks/libraries/" + name + ".json";
   const auto subject = std::get<Subject>(parse_subject(model::read_text_file(file).value(), file));
 
   bool found = false;

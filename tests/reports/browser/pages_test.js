@@ -56,7 +56,7 @@ function writeReports() {
     faults: [{ partition: ["n1", "n1r"], at: "0s" }, { crash: "n1", at: "2s" }],
     expect: "two holders",
   });
-  fs.copyFileSync(`${__dirname}/../../scenarios/cli/incidents/jepsen-split.json`, "split.json");
+  fs.copyFileSync(`${__dirname}/../../fixtures/scenarios/incidents/jepsen-split.json`, "split.json");
   holdfast("run split.json --seeds 1 --out split");
   holdfast("run brief.json --seeds 1 --out brief");
   holdfast("run crowd.json --seeds 1 --explain --out crowd", 1);

@@ -304,8 +304,8 @@ def locate(example, folder):
     name, *options = example.split()
     places = [
         "scenarios/catalogue",
-        "tests/scenarios/regressions",
-        "tests/drivers/regressions",
+        "tests/fixtures/scenarios/regressions",
+        "tests/fixtures/scenarios/drivers",
     ]
     file = next(found for place in places for found in (ROOT / place).rglob(name + ".json"))
     return file, read_scenario(file), options

@@ -31,8 +31,8 @@ class Explanations : public testing::Test {
     text_ = report::render_violation({}, run_, false, 1'000);
   }
   void explain(const std::string& name, const std::map<std::string, std::string>& set) {
-    explain(model::parse_file(HOLDFAST_SOURCE_DIR "/tests/scenarios/regressions/" + name + ".json",
-                              set));
+    explain(model::parse_file(
+        HOLDFAST_SOURCE_DIR "/tests/fixtures/scenarios/regressions/" + name + ".json", set));
   }
   void explain_catalogue(const std::string& name,
                          const std::map<std::string, std::string>& set = {}) {

@@ -30,10 +30,10 @@ class TestedFixes : public testing::Test {
     test_scenario(parsed, 1, check);
   }
   void test_file(const std::string& name, std::uint64_t seed) {
-    test_scenario(
-        model::parse_file(HOLDFAST_SOURCE_DIR "/tests/scenarios/regressions/explanations/" + name +
-                          ".json"),
-        seed, check::Check::mutual_exclusion);
+    test_scenario(model::parse_file(HOLDFAST_SOURCE_DIR
+                                    "/tests/fixtures/scenarios/regressions/explanations/" +
+                                    name + ".json"),
+                  seed, check::Check::mutual_exclusion);
   }
   // Tests the fixes on the first violating seed from `seed` on.
   void test_scenario(const model::ParseResult& parsed, std::uint64_t seed, check::Check check) {

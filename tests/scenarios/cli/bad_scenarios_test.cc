@@ -1,4 +1,4 @@
-// Runs the scenarios in bad_scenarios/, each of which must be rejected or fail.
+// Runs the scenarios in fixtures/scenarios/bad/, each of which must be rejected or fail.
 #include <gtest/gtest.h>
 
 #include "tests/scenarios/cli/started_program.h"
@@ -8,8 +8,7 @@ namespace {
 
 void expect_failure(const std::string& name, int code, const std::string& words,
                     std::vector<std::string> options = {}) {
-  const std::string file =
-      HOLDFAST_SOURCE_DIR "/tests/scenarios/cli/bad_scenarios/" + name + ".json";
+  const std::string file = HOLDFAST_SOURCE_DIR "/tests/fixtures/scenarios/bad/" + name + ".json";
   options.insert(options.begin(), {"run", file, "--seeds", "1"});
   const Outcome outcome = run_program(Sandbox(), options);
   EXPECT_EQ(outcome.code, code);

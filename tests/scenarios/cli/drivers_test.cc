@@ -27,7 +27,7 @@ class FakeDriver : public testing::Test {
 
   void set_behaviour(const std::string& shell) {
     scenario_["lock"]["driver"] = {
-        "bash", HOLDFAST_SOURCE_DIR "/tests/scenarios/cli/fake_driver.sh", shell + " "};
+        "bash", HOLDFAST_SOURCE_DIR "/tests/fixtures/locks/fake_driver.sh", shell + " "};
   }
   void on(const std::string& type, const std::string& shell) {
     set_behaviour("if [ $type = " + type + " ]; then " + shell + "; fi");

@@ -8,8 +8,8 @@
 namespace holdfast::test {
 namespace {
 
-const std::string kPausedWorkers =
-    HOLDFAST_SOURCE_DIR "/tests/scenarios/regressions/workloads/recurring-short-pauses.json";
+const std::string kPausedWorkers = HOLDFAST_SOURCE_DIR
+    "/tests/fixtures/scenarios/regressions/workloads/recurring-short-pauses.json";
 
 TEST(SweepCommand, ResultsAreIdenticalForAnyJobsAndShards) {
   const Sandbox sandbox;

@@ -208,7 +208,7 @@ void expect_valid_plans(Json lock) {
 Json plain_lock(const Json& options) {
   model::allow_exec();
   setenv("HOLDFAST_PYTHON", "/usr/bin/python3", 1);  // NOLINT(concurrency-mt-unsafe): one thread
-  return {{"driver", HOLDFAST_SOURCE_DIR "/tests/drivers/verdicts/locks/plain_lock.py"},
+  return {{"driver", HOLDFAST_SOURCE_DIR "/tests/fixtures/locks/plain_lock.py"},
           {"options", options}};
 }
 

@@ -154,7 +154,8 @@ TEST(RecurringFaults, DoNotProlongTheRun) {
 
 TEST(FaultTraces, NeedOnlyOneEffectiveFault) {
   auto scenario = std::get<model::Scenario>(model::parse_file(
-      HOLDFAST_SOURCE_DIR "/tests/scenarios/regressions/workloads/pause-trace-vacuous.json"));
+      HOLDFAST_SOURCE_DIR
+      "/tests/fixtures/scenarios/regressions/workloads/pause-trace-vacuous.json"));
   const auto failure = [&] {
     return analysis::conclude(scenario, history::World::sim, 1,
                               engine::tally_seeds(scenario, {1, 2}))

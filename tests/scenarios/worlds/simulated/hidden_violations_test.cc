@@ -63,7 +63,7 @@ TEST(HiddenViolations, SeedDecidesTheRacesOfAFailover) {
        {"replica-reconnects-at-any-phase", "sentinel-pings-at-any-phase",
         "sentinel-reconfigures-in-any-order", "stream-awaits-ack-after-sync"}) {
     const auto parsed = model::parse_file(
-        HOLDFAST_SOURCE_DIR "/tests/scenarios/regressions/failover/" + name + ".json");
+        HOLDFAST_SOURCE_DIR "/tests/fixtures/scenarios/regressions/failover/" + name + ".json");
     simulated::SimRun run(std::get<model::Scenario>(parsed));
     int overlaps = 0;
     for (std::uint64_t seed = 1; seed <= 100; ++seed) {

@@ -1,5 +1,5 @@
 // Tests what protocol locks record, and the event budget. The verdicts of protocol locks are tested
-// by the scenarios in tests/scenarios/regressions/settings.
+// by the scenarios in tests/fixtures/scenarios/regressions/settings.
 #include <gtest/gtest.h>
 
 #include "scenarios/src/model/read/parse.h"
@@ -10,7 +10,9 @@ namespace {
 
 model::ParseResult renewing_lock(const std::map<std::string, std::string>& set) {
   return model::parse_file(
-      HOLDFAST_SOURCE_DIR "/tests/scenarios/regressions/settings/read-only-for-a-moment.json", set);
+      HOLDFAST_SOURCE_DIR
+      "/tests/fixtures/scenarios/regressions/settings/read-only-for-a-moment.json",
+      set);
 }
 
 TEST(ProtocolLock, RecordsTheErrorTextOfEachOperation) {
