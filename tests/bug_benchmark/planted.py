@@ -3,6 +3,7 @@
 import dataclasses
 import json
 import pathlib
+import re
 
 from entries import ROOT
 
@@ -93,7 +94,7 @@ def locks():
     """Yields each lock."""
     for file in sorted(DRIVERS.glob("*.json")):
         expected = "" if file.stem.startswith("ok-") else BROKEN_DRIVERS[file.stem]
-        driver = file.with_suffix(".js" if "-js-" in file.stem else ".py")
+        driver = DRIVERS / re.search(r'"driver": "(.*?)"', file.read_text())[1]
         yield Lock(file.stem, file, expected, driver=driver)
     for name, expected in BROKEN_PROTOCOLS.items():
         yield protocol(name, expected)
