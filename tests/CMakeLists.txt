@@ -1,4 +1,4 @@
-# Every test has one label, by which tests/run.sh selects it:
+# pytest finds the Python tests by itself. Every test here has one label, by which tests/run.sh selects it:
 #   unit       runs in simulated time
 #   live       depends on real time, as with real servers; only such tests are retried
 #   long       is too slow for the default run
@@ -96,42 +96,8 @@ function(holdfast_command_test name label)
   set_tests_properties("${name}" PROPERTIES TIMEOUT 600 LABELS ${label})
 endfunction()
 
-# holdfast_python_tests(PREFIX LABEL SCRIPT classes... [ARGUMENTS arguments...])
-# Adds one test for each method of the unittest classes, so that each has its own time limit. The script
-# gets the program, the arguments, and the name of the method.
-function(holdfast_python_tests prefix label script)
-  cmake_parse_arguments(arg "" "" ARGUMENTS ${ARGN})
-  cmake_path(ABSOLUTE_PATH script)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${script})
-  file(READ ${script} text)
-  string(REGEX MATCHALL "\n(class [A-Za-z0-9_(]+|    def test[A-Za-z0-9_]*)" definitions "${text}")
-  foreach(definition IN LISTS definitions)
-    if(definition MATCHES "class ([^(]+)\\(?(.*)")
-      set(class ${CMAKE_MATCH_1})
-      set(methods_of_${class} ${methods_of_${CMAKE_MATCH_2}})  # Those of the base class.
-    elseif(definition MATCHES "def (.*)")
-      list(APPEND methods_of_${class} ${CMAKE_MATCH_1})
-    endif()
-  endforeach()
-
-  foreach(class IN LISTS arg_UNPARSED_ARGUMENTS)
-    if(NOT methods_of_${class})
-      message(FATAL_ERROR "${script} has no class ${class} with tests")
-    endif()
-    foreach(method IN LISTS methods_of_${class})
-      set(name "${prefix}: ${class}.${method}")
-      holdfast_command_test(${name} ${label}
-        ${python} ${script} $<TARGET_FILE:holdfast> ${arg_ARGUMENTS} ${class}.${method})
-      # These start before the much shorter C++ tests, so that no core is idle at the end.
-      set_tests_properties(${name} PROPERTIES COST 100)
-    endforeach()
-  endforeach()
-endfunction()
-
 # The lock library.
 holdfast_tests(lockcore unit holdfast_sim)
-holdfast_command_test("lockcore: the README's SQL rejects stale fencing tokens" unit
-  ${python} tests/lockcore/fenced_sql_test.py lockcore/README.md)
 holdfast_tests(lockcore/io live holdfast_hiredis
   LONG-LIVE DeadHost.* LockTimeouts.* RefusedChannels.* *.LockGivesUp*)
 holdfast_tests(lockcore/cluster live holdfast_live LONG-LIVE RealClusterFaults.*)
@@ -161,18 +127,9 @@ holdfast_command_test("browser: the HTML pages work in Chromium" long-live
 
 # Scenarios and the program.
 holdfast_tests(scenarios/model unit holdfast_model)
-holdfast_command_test("model: shipped files match the JSON schemas" unit
-  ${python} tests/scenarios/model/schema_validation_test.py)
 holdfast_tests(scenarios/worlds/simulated unit holdfast_analysis fmt::fmt
   AND scenarios/analysis scenarios/traffic
   LONG *.ReportOfTenThousand*)
-foreach(shard 1/4 2/4 3/4 4/4)
-  set(name "analysis: every cause has an example, shard ${shard}")
-  holdfast_command_test(${name} unit
-    ${python} tests/scenarios/analysis/causes_test.py $<TARGET_FILE:holdfast> ${shard})
-  set_tests_properties(${name} PROPERTIES COST 100)
-endforeach()
-holdfast_command_test("docs: the generated vocabulary is up to date" unit ${python} tests/support/vocabulary.py)
 holdfast_tests(scenarios/commands unit holdfast_sweep holdfast_search
   AND scenarios/commands/* scenarios/search scenarios/clients/external
   LONG *BoostedAccuracy* *.IntervalCoversCorrelated* PlannedTrials.AreValid* PlanGrid.EveryDeclaration*)
@@ -187,27 +144,10 @@ holdfast_tests(scenarios/cli unit holdfast_live
 foreach(name live cli)
   add_dependencies(holdfast_${name}_test holdfast)
 endforeach()
-holdfast_command_test("catalogue: a sample meets its expectations on real Redis" live
-  holdfast run gc-pause-fenced redlock-clock-step
-    tests/fixtures/scenarios/regressions/verdicts/write-arrives-after-clients-finish.json
-    --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-sample)
-holdfast_command_test("regressions: every scenario meets its expectations in simulation" unit
-  holdfast run tests/fixtures/scenarios/regressions tests/fixtures/scenarios/servers --seeds 20 --out ${CMAKE_CURRENT_BINARY_DIR}/regressions)
-holdfast_command_test("regressions: every scenario meets its expectations on real Redis" long-live
-  holdfast run tests/fixtures/scenarios/regressions --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-regressions)
 holdfast_command_test("live: connections may use the same source port" long-live
   bash tests/scenarios/worlds/live/source_ports_test.sh $<TARGET_FILE:holdfast>)
 holdfast_command_test("cli: --redis accepts URLs and never reveals the password" live
   bash tests/scenarios/cli/redis_url_test.sh $<TARGET_FILE:holdfast> $<IF:$<BOOL:${has_tls}>,rediss,redis>)
-# The unit tests use 50 seeds. Users get 1,000 by default, which reach rarer interleavings.
-set(name "catalogue: every scenario meets its expectations with the default seeds")
-holdfast_command_test(${name} long
-  holdfast run scenarios/catalogue --out ${CMAKE_CURRENT_BINARY_DIR}/sim-catalogue)
-set_tests_properties(${name} PROPERTIES PROCESSORS 2)
-set(name "catalogue: every scenario meets its expectations on real Redis")
-holdfast_command_test(${name} long-live
-  holdfast run scenarios/catalogue --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-catalogue)
-set_tests_properties(${name} PROPERTIES PROCESSORS 2 COST 1000)  # The longest test starts first.
 add_executable(holdfast_fingerprints scenarios/analysis/fingerprints.cc)
 target_link_libraries(holdfast_fingerprints PRIVATE holdfast_warnings holdfast_analysis)
 target_compile_definitions(holdfast_fingerprints PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
@@ -216,70 +156,16 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64)$")
   add_subdirectory(sim/runtime)
 endif()
 
-holdfast_python_tests(verdicts unit drivers/verdicts/verdicts_test.py
-  Excuses Renewals Findings Guesses Timings Servers)
-holdfast_python_tests(verdicts live drivers/verdicts/verdicts_test.py Live)
-holdfast_python_tests(contract unit drivers/verdicts/contract_test.py Properties Search)
-holdfast_python_tests(findings unit drivers/verdicts/findings_test.py Identity Facts Names)
-holdfast_python_tests(callers unit drivers/verdicts/callers_test.py Callers Shapes SavedFindings)
-holdfast_python_tests(callers long-live drivers/verdicts/callers_test.py Live)
-holdfast_python_tests(search unit drivers/verdicts/search_test.py Evidence SharedState Watchdogs)
-holdfast_python_tests(search live drivers/verdicts/search_test.py Waiting)
-holdfast_python_tests(explain unit drivers/verdicts/explain_test.py Runs Causes Advice)
-holdfast_python_tests(shapes unit drivers/verdicts/shapes_test.py Elections WithBlocks)
-holdfast_python_tests(shapes drivers drivers/verdicts/shapes_test.py NodeElections PhpCallbacks)
-holdfast_python_tests(fixes unit drivers/verdicts/fixes_test.py Protocols)
-foreach(suite Drivers Workloads)
-  holdfast_command_test("fixes: ${suite}" drivers
-    ${python} tests/drivers/verdicts/fixes_test.py $<TARGET_FILE:holdfast> ${suite})
-endforeach()
-
-holdfast_command_test("own code: a driver runs on the python3 in PATH" unit
-  ${python} tests/drivers/verdicts/own_code_test.py $<TARGET_FILE:holdfast> Interpreter)
-holdfast_command_test("own code: Python" drivers
-  ${python} tests/drivers/verdicts/own_code_test.py $<TARGET_FILE:holdfast> Python)
-holdfast_command_test("own code: other languages" drivers
-  ${python} tests/drivers/verdicts/own_code_test.py $<TARGET_FILE:holdfast> OtherLanguages)
-foreach(suite Maven SpringBoot Composer)
-  holdfast_command_test("own project: ${suite}" drivers
-    ${python} tests/drivers/verdicts/own_project_test.py $<TARGET_FILE:holdfast> ${suite})
-endforeach()
-foreach(suite Gevent Eventlet Node Java)
-  holdfast_command_test("platforms: ${suite}" drivers
-    ${python} tests/drivers/verdicts/platforms_test.py $<TARGET_FILE:holdfast> ${suite})
-endforeach()
-
-if(NOT HOLDFAST_SANITIZE)  # A sanitizer's own use of ptrace and memory would disturb the shipped driver.
-  holdfast_python_tests(cpp unit drivers/verdicts/cpp_test.py Starter BlockingLock)
-  holdfast_python_tests(cpp long drivers/verdicts/cpp_test.py Builds Host BlockingLockSearch)
-  holdfast_python_tests(cpp long-live drivers/verdicts/cpp_test.py Live)
-endif()
-
-holdfast_python_tests(applications unit applications/applications_test.py
-  Applications Patterns NoFalsePass OrdinaryCalls Containers RealRedis Requests
-  IdleTests NarrowWindows Guesses Ports)
-holdfast_python_tests(applications long applications/applications_test.py Searches Databases)
-holdfast_command_test("applications: Walkthroughs" long
-  ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> Walkthroughs)
-# It looks for leftover folders, and would see those of other tests.
-set_tests_properties("applications: Walkthroughs" PROPERTIES RUN_SERIAL ON)
-
 # Real lock libraries.
 holdfast_tests(drivers drivers holdfast_random_runs)
 foreach(world sim live)
   holdfast_command_test("libraries: every ${world} scenario meets its expectations" drivers
     holdfast run scenarios/comparisons/libraries --world ${world} --out ${CMAKE_CURRENT_BINARY_DIR}/libraries-${world})
-  holdfast_command_test("regressions: every ${world} scenario with a driver meets its expectations" drivers
-    holdfast run tests/fixtures/scenarios/drivers --allow-exec --world ${world}
-      --out ${CMAKE_CURRENT_BINARY_DIR}/driver-regressions-${world})
 endforeach()
-holdfast_command_test("bug benchmark: the score is strict, and every entry is well-formed" unit
-  ${python} tests/bug_benchmark/benchmark_test.py $<TARGET_FILE:holdfast>)
 holdfast_command_test("libraries: the documented matrix is current" drivers
   ${python} scenarios/comparisons/update_matrix.py $<TARGET_FILE:holdfast> --check)
 set_tests_properties("libraries: the documented matrix is current"
   "libraries: every sim scenario meets its expectations"
-  "regressions: every sim scenario with a driver meets its expectations"
   "libraries: every live scenario meets its expectations" PROPERTIES TIMEOUT 3600)
 set_tests_properties("libraries: every live scenario meets its expectations" PROPERTIES RUN_SERIAL ON)
 
@@ -312,43 +198,11 @@ if(NOT HOLDFAST_SANITIZE)  # An unsanitized project cannot link sanitized librar
     bash tests/project/package/workflow_test.sh ${PROJECT_BINARY_DIR})
 endif()
 
-holdfast_python_tests(engine unit scenarios/cli/engine_test.py Gate)
-holdfast_python_tests(engine live scenarios/cli/engine_test.py Live)
-holdfast_python_tests(plan unit scenarios/cli/plan_test.py LeakedPermits FullPlan)
-holdfast_python_tests(files unit scenarios/cli/files_test.py Replays Names Baselines Outputs)
-holdfast_python_tests(limits unit scenarios/cli/limits_test.py UnusedTime Keys)
-holdfast_python_tests(limits live scenarios/cli/limits_test.py Live)
-holdfast_python_tests(deployments unit scenarios/cli/deployments_test.py Simulated)
-holdfast_python_tests(deployments live scenarios/cli/deployments_test.py Live)
-holdfast_python_tests(baseline unit scenarios/cli/baseline_test.py Cases Protections Settings Rules Evidence)
-holdfast_python_tests(table unit scenarios/cli/table_test.py Tolerances Cells Jobs Requirements)
-holdfast_python_tests("table audit" unit audits/table/audit_test.py Sample Doctored)
-holdfast_python_tests(baseline long scenarios/cli/baseline_test.py Twins Stability)
-holdfast_python_tests(baseline long-live scenarios/cli/baseline_test.py Live)
-holdfast_command_test("lock files: scenarios can share one" unit
-  ${python} tests/scenarios/cli/lock_file_test.py $<TARGET_FILE:holdfast> LockFiles)
-holdfast_command_test("incidents: the remedies remove their harm" long
-  ${python} tests/scenarios/cli/lock_file_test.py $<TARGET_FILE:holdfast> Advice)
-holdfast_command_test("incidents: they also happen on real Redis" long-live
-  ${python} tests/scenarios/cli/lock_file_test.py $<TARGET_FILE:holdfast> Live)
-holdfast_command_test("alternatives: the script derives the documented table" unit
-  ${python} tests/bench/alternatives_test.py)
-
 holdfast_command_test("package: without apt, the set-up script lists what it needs" unit
   bash tests/project/package/without_apt_test.sh)
-holdfast_command_test("docs: the commands of the README print what is shown" unit
-  ${python} tests/project/docs/commands_test.py $<TARGET_FILE:holdfast>)
-holdfast_command_test("docs: the scenarios of the README give the results that are shown" live
-  ${python} tests/project/docs/commands_test.py $<TARGET_FILE:holdfast> Live)
-holdfast_command_test("docs: the tutorial and the README's finding in redsync work as shown" drivers
-  ${python} tests/project/docs/commands_test.py $<TARGET_FILE:holdfast> --drivers)
-set_tests_properties("docs: the tutorial and the README's finding in redsync work as shown"
-  PROPERTIES TIMEOUT 1800)
 
 # The source rules and the test script.
 holdfast_tests(project/lint unit)
 target_sources(holdfast_lint_test PRIVATE project/lint/include_cycles.cc project/lint/rules.cc project/lint/source_tree.cc)
 holdfast_command_test("run_ctest: retries are reported and hide no safety violation" unit
   bash tests/support/run_ctest_test.sh)
-holdfast_command_test("verdicts: no test of a verdict passes without a report" unit
-  ${python} tests/support/missing_report_test.py)

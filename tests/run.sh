@@ -3,6 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source scenarios/package/packages.sh
+source tests/support/logs.sh
 PATH=$PWD/tests/support/system_python:$PATH
 
 # Each stage has one or more parts. The function part_NAME runs a part.
@@ -39,7 +40,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX|PART]
                               HOLDFAST_SCENARIOS="1 100" selects them
                 alternatives  etcd, ZooKeeper and PostgreSQL locks; HOLDFAST_REPEAT=5 requires five equal tables
   --drivers                   the hosts of all languages, and real lock libraries (needs Go and micromamba)
-  --search      applications  the example applications, and public reports about job frameworks (needs Go)
+  --search      applications  small applications, the examples, and public reports about job frameworks (needs Go)
                 benchmark     the scenarios of real bugs in published libraries, and planted bugs (needs Go and Rust)
   --package     deb           the Debian package, as an ordinary user in a clean Debian 12 root (needs root or sudo)
                 archive       the archive, the wheel and the npm package, in clean Debian 12 roots (needs root or sudo)
@@ -49,7 +50,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX|PART]
   --all                       all of the above
 
 --filter PART runs only that part of a stage, as in --lint --filter tidy.
---filter REGEX runs only the tests whose name matches, as in --filter 'reports: Contract'.
+--filter REGEX runs only the tests whose name matches, as in --filter 'reports: Contract' or --filter suite/baseline.
 HOLDFAST_DEBIAN=12 or 13 selects the release of the clean roots.
 TEXT
 }
@@ -60,7 +61,8 @@ build() {  # preset, targets...
   local options=(-DHOLDFAST_TESTS=ON)
   [ -e "build/$1/CMakeCache.txt" ] || options+=(-DHOLDFAST_WERROR=ON)
   quietly cmake --preset "$1" "${options[@]}"
-  quietly cmake --build --preset "$1" --target "${@:2}"
+  local log=build/$1/build.log
+  with_progress "build steps" "$log" cmake --build --preset "$1" --target "${@:2}" || { cat "$log" >&2; return 1; }
 }
 
 install_from_conda_forge() {  # prefix, package
@@ -73,14 +75,35 @@ install_from_conda_forge() {  # prefix, package
 
 run_tests() { bash tests/support/run_ctest.sh "build/$1" "${@:2}" "${filter[@]}"; }  # preset, label, ctest options
 
+run_pytest() { bash tests/support/run_pytest.sh build/release "$1" -m "${@:2}"; }  # title, markers, pytest options
+
+# Runs those tests of ctest and of pytest that match --filter. Fails if neither has one.
+run_filtered() {  # ctest label, pytest markers
+  local status=0
+  run_pytest filtered "$2" --filter "$pattern" || status=$?
+  [[ $(ctest --test-dir build/release --show-only -L "^($1)\$" "${filter[@]}") != *'Total Tests: 0'* ]] || return "$status"
+  run_tests release "$1"
+  [ "$status" = 0 ] || [ "$status" = 5 ]  # 5 means that pytest has no such test.
+}
+
 part_fast() {
   build release holdfast_fast_tests
-  [ "${#filter[@]}" -eq 0 ] || { run_tests release 'unit|live'; return; }
+  local fast='not (long or drivers or applications)' status=0
+  [ "${#filter[@]}" -eq 0 ] || { run_filtered 'unit|live' "$fast"; return; }
   quietly ctest --test-dir build/release --show-only  # Two ctests must not discover the tests at once.
 
   # Live tests mostly wait, so the simulated ones run beside them with the lowest priority. Unlike `&`,
   # a pipeline lets Ctrl-C reach both.
-  { nice -n 19 bash tests/support/run_ctest.sh build/release unit >&3 | run_tests release live; } 3>&1
+  {
+    {
+      renice -n 19 -p "$BASHPID" >/dev/null
+      run_pytest simulated "$fast and not live" --dist loadfile || status=1  # The tests of a file share searches.
+      run_tests release unit && exit "$status"
+    } >&3 | {
+      run_pytest live "$fast and live" || status=1
+      run_tests release live && exit "$status"
+    }
+  } 3>&1
 }
 
 part_format() {
@@ -94,10 +117,12 @@ part_long() {
   command -v node >/dev/null || install_missing nodejs
   command -v npm >/dev/null || install_missing npm
   build release all
-  [ "${#filter[@]}" -eq 0 ] || { run_tests release 'long|long-live'; return; }
+  [ "${#filter[@]}" -eq 0 ] || { run_filtered 'long|long-live' long; return; }
   local status=0
   run_tests release long --label-exclude mutants || status=1
+  run_pytest long 'long and not live' || status=1
   run_tests release long-live || status=1
+  run_pytest long-live 'long and live' -n 1 || status=1  # The catalogue alone keeps two cores busy.
   quietly bash scenarios/run.sh
   return "$status"
 }
@@ -168,21 +193,28 @@ part_fidelity() {
 }
 
 part_drivers() {
-  install_missing python3-pytest junit5  # For the tutorial.
+  install_missing junit5  # For the tutorial.
   install_missing composer php-predis php-laravel-framework  # For the starters.
   bash scenarios/drivers/install.sh
   bash tests/drivers/install.sh
   bash tests/drivers/hosts/run.sh
   build release holdfast holdfast_drivers_test
+  [ "${#filter[@]}" -eq 0 ] || { run_filtered drivers drivers; return; }
+  local status=0
+  run_pytest drivers drivers || status=1
   run_tests release drivers
+  return "$status"
 }
 
 part_applications() {
-  install_missing python3-venv maven ruby-sidekiq ruby-sidekiq-cron mariadb-server-core mariadb-client-core
+  install_missing python3-venv maven ruby-sidekiq ruby-sidekiq-cron mariadb-server-core mariadb-client-core \
+    python3-flask python3-psycopg2
+  install_without_service postgresql postgresql
   command -v node >/dev/null || install_missing nodejs
   command -v npm >/dev/null || install_missing npm
   build release holdfast
-  python3 tests/applications/examples_test.py build/release/holdfast
+  # One test looks for leftover folders, and would see those of a second worker.
+  run_pytest applications applications -n 1 --filter "${filter[1]-}"
 }
 
 # The searches of the real libraries are a measurement, which run.py --publish makes.
@@ -301,15 +333,14 @@ if [ "${#parts[@]}" -gt 1 ] && printf '%s\n' "${parts[@]}" | grep -xF -- "$patte
   parts=("$pattern")
 elif [ -n "$pattern" ]; then
   # The other parts cannot select tests by name. With a filter, the part `long` includes the mutants.
-  mapfile -t parts < <(printf '%s\n' "${parts[@]}" | grep -xE 'fast|format|long|sanitizers|drivers')
+  mapfile -t parts < <(printf '%s\n' "${parts[@]}" | grep -xE 'fast|format|long|sanitizers|drivers|applications')
   [ "${#parts[@]}" -gt 0 ] || reject "--filter $pattern selects nothing; name a part of the stage"
   filter=(-R "$pattern")
 fi
 
 # shellcheck disable=SC2086
 install_missing $program_packages git iproute2 libgtest-dev libgmock-dev prometheus-cpp-dev \
-  python3-jsonschema python3-redis python3-flask python3-psycopg2 procps
-install_without_service postgresql postgresql
+  python3-jsonschema python3-redis python3-pytest{,-xdist,-timeout,-rerunfailures} procps
 install_without_service nutcracker nutcracker
 failed=()
 set +e  # A failure ends only its own part. Bash would ignore `set -e` on the left side of `||`.

@@ -42,7 +42,7 @@ jobs:
         uses: actions/upload-artifact@v4
         with:
           name: test-logs-${{ matrix.stage }}
-          path: build/*/ctest-*.log
+          path: build/*/*test-*.log
 
   # The shards and their merge must use the same executable.
   build:

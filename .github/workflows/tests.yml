@@ -34,7 +34,7 @@ jobs:
         uses: actions/upload-artifact@v4
         with:
           name: test-logs-${{ matrix.system }}-${{ matrix.runner }}
-          path: build/*/ctest-*.log
+          path: build/*/*test-*.log
 
   # Puts known bugs into the lock library, and checks that the catalogue's scenarios detect each.
   mutants:
@@ -50,7 +50,7 @@ jobs:
         uses: actions/upload-artifact@v4
         with:
           name: test-logs-mutants
-          path: build/*/ctest-*.log
+          path: build/*/*test-*.log
 
   drivers:
     runs-on: ubuntu-latest

@@ -85,7 +85,3 @@ class Page(unittest.TestCase):
         self.assertFalse(differs("latency", "0.25 ms"))
         self.assertTrue(differs("failover", "limit"))
         self.assertTrue(differs("latency", "-"))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,10 +2,8 @@
 
 import json
 import pathlib
-import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 from unittest import mock
@@ -13,11 +11,11 @@ from unittest import mock
 import planted
 import tables
 from entries import Decision, Entry, Error, Library, entry_folders, read_entry
+from harness.program import PROGRAM, read_json
 from measure import Row
 from program import Finding, Program, Result, baseline_of, write_baseline
 from score import Outcome, Score, score_search
 
-HOLDFAST = pathlib.Path(sys.argv.pop(1))
 REPORTED = Finding("bug", "deleted-by-non-owner", "release", 7)
 WEAKNESS = Finding("weakness", REPORTED.cause, REPORTED.call, 3)
 OTHER = Finding("bug", "long-ttl", "acquire", 1)
@@ -30,10 +28,6 @@ def entry(*decisions, cause="deleted-by-non-owner"):
 
 def decided(finding, real, versions=("1.0", "1.1")):
     return Decision(finding.cause, finding.call, list(versions), real, "A reason.")
-
-
-def read_scenario(file):
-    return json.loads(re.sub(r"^\s*//.*", "", file.read_text(), flags=re.M))
 
 
 def result(*findings, worse=(), is_complete=True):
@@ -139,7 +133,7 @@ class RealProgram(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.enterContext(mock.patch("program.CACHE", self.folder))
-        self.program = Program(HOLDFAST, seed=1)
+        self.program = Program(PROGRAM, seed=1)
 
     def test_version_is_only_the_number(self):
         self.assertRegex(self.program.version(), r"^\d+\.\d+\.\d+$")
@@ -166,7 +160,7 @@ class RealProgram(unittest.TestCase):
         result = self.program.search(fenced, None)
         written, recorded = lock_file("written", False), lock_file("recorded", False)
         write_baseline(written, result)
-        subprocess.run([HOLDFAST, "test", fenced, "--update", "--out", self.folder / "out"], check=True,
+        subprocess.run([PROGRAM, "test", fenced, "--update", "--out", self.folder / "out"], check=True,
                        stdout=subprocess.DEVNULL)
         shutil.copy(baseline_of(fenced), baseline_of(recorded))
 
@@ -220,7 +214,7 @@ class Entries(unittest.TestCase):
 
     def test_search_gets_no_hint(self):
         for one in filter(lambda one: one.fixed, self.entries):
-            keys = read_scenario(one.folder / "lock.json")
+            keys = read_json(one.folder / "lock.json")
             self.assertEqual(set(keys) - {"cluster"}, {"servers", "lock"}, one.name)
 
     def test_no_working_entry_shows_the_findings_of_a_validation_entry(self):
@@ -232,13 +226,9 @@ class Entries(unittest.TestCase):
 
     def test_current_bugs_run_on_real_redis(self):
         for one in filter(lambda one: not one.fixed, self.entries):
-            self.assertIn("live", read_scenario(one.folder / "scenario.json")["worlds"], one.name)
+            self.assertIn("live", read_json(one.folder / "scenario.json")["worlds"], one.name)
 
     def test_results_page_has_every_entry(self):
         page = tables.PAGE.read_text()
         for one in self.entries:
             self.assertIn(f"| {tables.link(one)} |", page, "use run.py --publish")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,11 +1,12 @@
-"""Runs the SQL fencing example in SQLite. The argument is the path of lockcore/README.md."""
+"""Runs the SQL fencing example of lockcore/README.md in SQLite."""
 
 import re
 import sqlite3
-import sys
 import unittest
 
-readme = open(sys.argv.pop(), encoding="utf-8").read()
+from harness.program import ROOT, read
+
+readme = read(ROOT / "lockcore/README.md")
 sql = re.sub("--.*", "", re.search("```sql\n(.*?)```", readme, re.DOTALL).group(1))
 create, register, select, write = [one.strip() for one in sql.split(";")][:4]
 
@@ -41,6 +42,3 @@ class FencedTableTest(unittest.TestCase):
         self.assertTrue(self.write(token=2, amount=49))
         self.assertIsNone(self.read(token=1))
         self.assertEqual(self.read(token=3), 49)
-
-
-unittest.main()

@@ -1,5 +1,5 @@
 // Tests the contract on hand-written calls and faults. Each test has a run that breaks a rule,
-// and runs that come close and do not. tests/drivers/verdicts/contract_test.py does so with real
+// and runs that come close and do not. program/verdicts/properties_test.py does so with real
 // locks.
 #include "reports/check/contract/contract.h"
 

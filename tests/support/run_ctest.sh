@@ -8,23 +8,12 @@ set -uo pipefail
 unset CI  # Holdfast behaves differently in CI. The tests of that set the variable themselves.
 build=$1 label=$2
 log=$build/ctest-${label//|/-}.log
-
-fatal_patterns=(
-  'SAFETY FINDING'  # kFinding in finding.h
-  # `holdfast run` has already repeated each run whose violation a busy machine could explain.
-  'unexpected violation: [^;]*(mutual-exclusion|lease-exclusion|key-lost|non-owner-write|zombie-renewal|token-order)'
-  'unexpected violation: [^;]*\b(stale-write|lost-update|oversold|sum|runs-once|final-check)\b'
-  '(Address|Leak|Thread|Memory)Sanitizer'
-  'runtime error: '  # UBSan
-  '\*\*\*Exception: (SegFault|Illegal|Numerical)|Subprocess aborted'
-  'Assertion .* failed|internal check failed'
-  '(double free|corrupted|free\(\): |malloc\(\): |stack smashing)'
-)
+source "$(dirname "$0")/logs.sh"
 
 options=(-j $(($(nproc) + 1)))  # Some tests wait, and would leave a core idle.
 [[ ! $label =~ ^((long-)?live\|?)+$ ]] || options+=(--repeat until-pass:3)
-ctest --test-dir "$build" --label-regex "^($label)\$" --output-on-failure --no-tests=error \
-  "${options[@]}" "${@:3}" >"$log" 2>&1
+with_progress "$label tests" "$log" ctest --test-dir "$build" --label-regex "^($label)\$" --output-on-failure \
+  --no-tests=error "${options[@]}" "${@:3}"
 status=$?
 
 awk -v label="$label" -v seconds="$SECONDS" -v log_file="$log" '
@@ -53,8 +42,5 @@ awk -v label="$label" -v seconds="$SECONDS" -v log_file="$log" '
       count["FAILED"], count["skipped"], seconds, log_file, notes
   }' "$log"
 
-if fatal=$(IFS='|'; grep -aE "${fatal_patterns[*]}" "$log"); then
-  printf 'These errors fail the run even if a retry passed:\n%s\n' "$fatal"
-  exit 1
-fi
+reject_fatal_errors "$log" || exit 1
 exit "$status"

@@ -1,15 +1,13 @@
 #!/usr/bin/env python3
-"""Usage: vocabulary.py [--write]
+"""Usage: vocabulary.py
 
 Generates the reference tables and the schema's names from the rows in reports/check/vocabulary/.
-Without --write, fails if they are out of date.
 """
 
 import dataclasses
 import json
 import pathlib
 import re
-import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 STRING = r'"(?:\\.|[^"\\])*"'
@@ -65,10 +63,8 @@ def updated_schema(text):
     return text
 
 
+GENERATED = {"scenarios/docs/contract.md": updated_page, "scenarios/scenario.schema.json": updated_schema}
+
 if __name__ == "__main__":
-    for path, update in (("scenarios/docs/contract.md", updated_page), ("scenarios/scenario.schema.json", updated_schema)):
-        current = (ROOT / path).read_text()
-        if sys.argv[1:] == ["--write"]:
-            (ROOT / path).write_text(update(current))
-        elif update(current) != current:
-            sys.exit(f"{path} is out of date; run tests/support/vocabulary.py --write")
+    for path, update in GENERATED.items():
+        (ROOT / path).write_text(update((ROOT / path).read_text()))

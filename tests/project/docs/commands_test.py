@@ -1,24 +1,17 @@
 """Follows the README and the tutorial as a reader would, and compares the output that they show.
 
-usage: commands_test.py HOLDFAST [--drivers | TEST...]
-
-Without options, this follows the README's Python steps, which need only Debian's redis module. --drivers follows the
-rest, and needs Go, Java, Node.js and the test runners.
 The `bash` commands build the project, so clean_root.sh and the workflow test run those.
 """
 
 import os
 import re
 import subprocess
-import sys
-import tempfile
-import unittest
 from pathlib import Path
 
+import pytest
 import redis
+from harness.program import ROOT
 
-ROOT = Path(__file__).resolve().parents[3]
-PROGRAM = Path(sys.argv[1]).resolve()
 README = (ROOT / "README.md").read_text()
 TUTORIAL, RUNNERS = (ROOT / "scenarios/docs/tutorial.md").read_text().split("\n## 6. ")
 
@@ -32,10 +25,6 @@ SCENARIO_SECTION = section("Run scenario files")
 CI_SECTION = section("Keep a safety suite in CI")
 # Matches a fenced block, or inline code with the words that make it a new file.
 PARTS = re.compile(r"^```(\w*)\n(.*?)^```|([Ss]ave\s+this\s+as\s+)?`([^`]+)`", re.M | re.S)
-ENVIRONMENT = os.environ | {
-    "PATH": f"{PROGRAM.parent}:{os.environ['PATH']}",
-    "HOLDFAST_PYTHON": "/usr/bin/python3",
-}
 
 # The pages show redis-py 4. Later versions open a connection with two more round trips, each below 1 ms.
 TOLERANCE_MS = 0 if redis.VERSION[0] < 5 else 2
@@ -72,10 +61,8 @@ def is_excerpt(shown, output):
     )
 
 
-class Reader(unittest.TestCase):
-    def setUp(self):
-        self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.environment = dict(ENVIRONMENT)
+class Reader:
+    def setup_method(self):
         self.commands = 0
         self.file, self.is_new = None, False  # The file that the text has named last.
 
@@ -83,27 +70,20 @@ class Reader(unittest.TestCase):
         """Returns the command's output."""
         print("$", command, flush=True)
         self.commands += 1
-        result = subprocess.run(
-            ["bash", "-ec", command],
-            cwd=self.work,
-            env=self.environment,
-            capture_output=True,
-            text=True,
-            timeout=600,
-        )
-        self.assertEqual(result.returncode, status, result.stdout + result.stderr)
+        result = subprocess.run(["bash", "-ec", command], capture_output=True, text=True)
+        assert result.returncode == status, result.stdout + result.stderr
         return result.stdout
 
     def follow_console(self, text):
         command, _, shown = text.removeprefix("$ ").partition("\n")
         output = self.execute(command, status=int("BUG:" in shown or "failed:" in shown))
         for part in re.split(r"^\.\.\.\n", shown, flags=re.M):
-            self.assertTrue(is_excerpt(part, output), f"{part}is not in:\n{output}")
+            assert is_excerpt(part, output), f"{part}is not in:\n{output}"
 
     def apply_diff(self, text):
         lines = text.splitlines()
         old, new = ("\n".join(line[1:] for line in lines if line[0] != other) for other in "+-")
-        self.assertEqual(self.file.read_text().count(old), 1, old)
+        assert self.file.read_text().count(old) == 1
         self.file.write_text(self.file.read_text().replace(old, new))
 
     def follow_block(self, language, text):
@@ -111,7 +91,7 @@ class Reader(unittest.TestCase):
             self.file.write_text(text)
         elif language == "python":  # An excerpt.
             for paragraph in text.split("\n\n"):
-                self.assertIn(paragraph, self.file.read_text())
+                assert paragraph in self.file.read_text()
         elif language == "diff":
             self.apply_diff(text)
         elif language == "console":
@@ -122,20 +102,20 @@ class Reader(unittest.TestCase):
 
     def follow(self, text, commands):
         for script in re.findall(r"bash (\S+\.sh)", text):
-            self.assertTrue((ROOT / script).exists(), script)
+            assert (ROOT / script).exists()
         for language, block, save, inline in PARTS.findall(text):
             if block:
                 self.follow_block(language, block)
             elif re.fullmatch(r"[\w.-]+\.(py|json|ts|go|java)", inline):
-                self.file, self.is_new = self.work / inline, bool(save)
+                self.file, self.is_new = Path(inline), bool(save)
             elif re.fullmatch(r"holdfast (?!list)\w+", inline):  # The text only names the command.
                 self.execute(inline + " --help")
             elif re.match(r"holdfast\s", inline):
                 self.execute(normalized(inline))
-        self.assertGreaterEqual(self.commands, commands)
+        assert self.commands >= commands
 
 
-class Default(Reader):
+class TestSimulated(Reader):
     def test_readme_goes_from_red_to_green(self):
         self.follow(README.replace(LIBRARY_SECTION, "").replace(SCENARIO_SECTION, "").replace(CI_SECTION, ""), commands=5)
 
@@ -144,23 +124,25 @@ class Default(Reader):
         self.follow(page, commands=1)
 
 
-class Live(Reader):
+@pytest.mark.live
+class TestRealRedis(Reader):
     def test_first_screen_shows_the_results_of_the_first_command(self):
         shown = re.search(r"^```text\n(.*?)^```", README, re.M | re.S)[1].splitlines()
         names = re.findall(r"^compare (\S+)", (ROOT / "scenarios/run.sh").read_text(), re.M)
         output = self.execute(f"holdfast run {' '.join(names)} --world both")
-        self.assertCountEqual(map(normalized, shown), map(normalized, re.findall("^ok .*", output, re.M)))
+        assert sorted(map(normalized, shown)) == sorted(map(normalized, re.findall("^ok .*", output, re.M)))
 
     def test_scenario_runs_in_both_worlds(self):
         self.follow(SCENARIO_SECTION, commands=2)
 
 
-class Drivers(Reader):
+@pytest.mark.drivers
+class TestDrivers(Reader):
     def test_tutorial_goes_from_red_to_green(self):
         self.follow(TUTORIAL, commands=6)
 
     def test_readme_goes_from_a_baseline_to_a_worse_row(self):
-        del self.environment["HOLDFAST_PYTHON"]  # It would replace the pinned redis-py with Debian's.
+        del os.environ["HOLDFAST_PYTHON"]  # It would replace the pinned redis-py with Debian's.
         self.follow(CI_SECTION, commands=3)
 
     def test_readme_finds_the_bug_in_redsync(self):
@@ -173,11 +155,7 @@ class Drivers(Reader):
 
         for protocol, status in (("get-then-del", 1), ("set-nx-px", 0)):
             lock = f'{{"servers": {{"n1": {{}}}}, "lock": {{"protocol": "{protocol}", "ttl": "1s"}}}}'
-            (self.work / "mylock.json").write_text(lock)
+            Path("mylock.json").write_text(lock)
             for command in RUNNER_COMMANDS:
                 output = self.execute(command, status)
-                self.assertEqual("BUG: deleted-by-non-owner" in output, status == 1, output)
-
-
-tests = ["Drivers" if name == "--drivers" else name for name in sys.argv[2:]]
-unittest.main(argv=sys.argv[:1] + (tests or ["Default"]))
+                assert ("BUG: deleted-by-non-owner" in output) == (status == 1)

@@ -1,4 +1,4 @@
-// Tests when a fault explains a violation, and that the text and the label agree. causes_test.py
+// Tests when a fault explains a violation, and that the text and the label agree. cause_examples_test.py
 // has an example of every cause.
 #include <fmt/format.h>
 #include <gtest/gtest.h>

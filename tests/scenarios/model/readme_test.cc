@@ -85,7 +85,7 @@ TEST(Readme, CompleteScenariosParse) {
   Texts pages{HOLDFAST_SOURCE_DIR "/README.md"};
   for (const auto& entry :
        std::filesystem::directory_iterator(HOLDFAST_SOURCE_DIR "/scenarios/docs")) {
-    if (entry.path().filename() == "applications.md") continue;  // See applications_test.py.
+    if (entry.path().filename() == "applications.md") continue;  // See walkthrough_test.py.
     if (entry.path().extension() == ".md") pages.push_back(entry.path());
   }
   int count = 0;

@@ -1,24 +1,12 @@
 """Validates the bundled scenario and protocol files against the JSON Schemas."""
 
 import inspect
-import json
-import pathlib
-import re
 import unittest
 
 import jsonschema
+from harness.program import ROOT, read_json
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-STRING_OR_COMMENT = re.compile(r'("(?:[^"\\]|\\.)*")|//[^\n]*|/\*.*?\*/', re.DOTALL)
-
-
-def load(path):
-    """Parses a JSON file that may contain comments."""
-    text = (ROOT / path).read_text(encoding="utf-8")
-    return json.loads(STRING_OR_COMMENT.sub(lambda match: match[1] or "", text))
-
-
-SCHEMAS = {kind: load(f"scenarios/{kind}.schema.json") for kind in ("scenario", "protocol")}
+SCHEMAS = {kind: read_json(ROOT / f"scenarios/{kind}.schema.json") for kind in ("scenario", "protocol")}
 
 
 def errors(kind, document):
@@ -49,10 +37,10 @@ class SchemaValidation(unittest.TestCase):
             self.assertGreaterEqual(len(files), minimum, folder)
             for file in files:
                 with self.subTest(file=file):
-                    self.assertEqual(errors(kind, load(file)), [])
+                    self.assertEqual(errors(kind, read_json(file)), [])
 
     def test_rejects_invalid_scenarios(self):
-        valid = load("scenarios/catalogue/pauses/gc-pause.json")
+        valid = read_json(ROOT / "scenarios/catalogue/pauses/gc-pause.json")
         for change in (
             {"unknown": 1},
             {"until": "10 seconds"},
@@ -66,11 +54,7 @@ class SchemaValidation(unittest.TestCase):
                 self.assertTrue(errors("scenario", valid | change))
 
     def test_rejects_invalid_protocols(self):
-        valid = load("scenarios/protocols/set-nx-px.json")
+        valid = read_json(ROOT / "scenarios/protocols/set-nx-px.json")
         for change in ({"acquire": []}, {"every": "1s"}, {"claim": "always"}):
             with self.subTest(change=change):
                 self.assertTrue(errors("protocol", valid | change))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,4 +1,4 @@
-// tests/applications runs the decoders on real servers. These tests add split and hostile bytes.
+// program/applications runs the decoders on real servers. These tests add split and hostile bytes.
 #include "scenarios/src/traffic/decoder.h"
 
 #include <gtest/gtest.h>

@@ -13,7 +13,3 @@ endforeach()
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)  # Signed return addresses must survive a snapshot.
   target_compile_options(holdfast_probe_driver PRIVATE -mbranch-protection=pac-ret)
 endif()
-set(programs $<TARGET_FILE:holdfast_runtime> $<TARGET_FILE:holdfast_probe_driver> $<TARGET_FILE:holdfast_deny_call>)
-holdfast_python_tests(runtime unit runtime_test.py Threads Entropy Snapshots Network Platform Program
-  ARGUMENTS ${programs})
-holdfast_python_tests(runtime live runtime_test.py SameAsLinux RealTime ARGUMENTS ${programs})

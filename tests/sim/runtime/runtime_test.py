@@ -1,6 +1,4 @@
-"""Usage: runtime_test.py HOLDFAST RUNTIME PROBE_DRIVER DENY_CALL [unittest options]
-
-Tests the simulation runtime with the experiments of probe_driver.cc. Most tests play Holdfast's
+"""Tests the simulation runtime with the experiments of probe_driver.cc. Most tests play Holdfast's
 side of the simulation protocol. The last classes run the whole program.
 """
 
@@ -22,12 +20,17 @@ import time
 import unittest
 from pathlib import Path
 
-HOLDFAST, RUNTIME, PROBE, DENY_CALL = (os.path.abspath(path) for path in sys.argv[1:5])
+import pytest
+from harness.program import BUILD, PROGRAM
+
+pytestmark = pytest.mark.skipif(platform.machine() not in ("x86_64", "aarch64"), reason="the runtime is not built")
+RUNTIME = f"{BUILD}/holdfast-runtime"
+PROBE, DENY_CALL = (f"{BUILD}/tests/sim/runtime/holdfast_{name}" for name in ("probe_driver", "deny_call"))
 WALL_US = 1_700_000_000_000_000
 NOBODY = 65534
 LIBC = ctypes.CDLL(None)
 IPC_RMID, IPC_CREAT = 0, 0o1000
-TIMEOUT = int(os.environ.get("TEST_TIMEOUT", 60))  # In seconds. An emulator needs more.
+TIMEOUT = int(os.environ.get("TEST_TIMEOUT", 180))  # In seconds. An emulator needs more.
 PYTHON_DRIVER = """
 import os, random, socket, uuid
 from holdfast_driver import Description, Lease
@@ -84,6 +87,7 @@ class Supervisor:
         return self.wait(self.begin(key, seed))[0]["token"]
 
 
+@pytest.mark.live
 class SameAsLinux(unittest.TestCase):
     """Each experiment has the same result with and without the runtime."""
 
@@ -352,7 +356,7 @@ class ProgramCase(unittest.TestCase):
             **fields,
         }
         (self.folder / "probe.json").write_text(json.dumps(scenario))
-        return [HOLDFAST, "run", "probe.json", "--allow-exec", "--seeds=2", "--jobs=2"]
+        return [PROGRAM, "run", "probe.json", "--allow-exec", "--seeds=2", "--jobs=2"]
 
     def run_program(self, command):
         return subprocess.run(command, cwd=self.folder, capture_output=True, text=True, timeout=TIMEOUT)
@@ -424,6 +428,7 @@ class Program(ProgramCase):
         self.assertEqual(len(set(re.findall(r"seeded 0\.\d+", reports))), 1)
 
 
+@pytest.mark.live
 class RealTime(ProgramCase):
     def test_driver_that_uses_localhost_does_not_run_live(self):
         (self.folder / "local.py").write_text(
@@ -442,7 +447,7 @@ class RealTime(ProgramCase):
             ([PROBE, "snapshot"], "hang", {}),
         ]:
             run = self.command(key, lock={"driver": driver}, **more)
-            commands = [run + ["--world=live"]] if more else [run, [HOLDFAST, "test", run[2]]]
+            commands = [run + ["--world=live"]] if more else [run, [PROGRAM, "test", run[2]]]
             for command in commands:
                 (self.folder / "hanging").unlink(missing_ok=True)
                 with subprocess.Popen(command, cwd=self.folder, stdout=subprocess.DEVNULL) as child:
@@ -453,14 +458,14 @@ class RealTime(ProgramCase):
 
     def test_time_budget_ends_the_run_in_progress(self):
         self.command("hang")
-        result = self.run_program([HOLDFAST, "test", "probe.json", "--budget=1s"])
+        result = self.run_program([PROGRAM, "test", "probe.json", "--budget=1s"])
         self.assertEqual(result.returncode, 1, result.stderr)
         self.assertIn("one run take longer than --budget", result.stderr)
 
         (self.folder / "spins.py").write_text(PYTHON_DRIVER + "def Lease(*_):\n  while True: pass")
         lock = {"servers": {"n1": {}}, "lock": {"driver": "spins.py"}}
         (self.folder / "spins.json").write_text(json.dumps(lock))
-        result = self.run_program([HOLDFAST, "test", "spins.json", "--budget=1s"])
+        result = self.run_program([PROGRAM, "test", "spins.json", "--budget=1s"])
         self.assertEqual(result.returncode, 1, result.stderr)
         self.assertIn("one run take longer than --budget", result.stderr)
 
@@ -471,7 +476,3 @@ class RealTime(ProgramCase):
             finally:
                 holdfast.kill()
         self.wait_until(lambda: not self.processes())
-
-
-if __name__ == "__main__":
-    unittest.main(argv=[sys.argv[0], *sys.argv[5:]])

@@ -28,8 +28,9 @@ pack_files() {
   rm -rf "$guest/holdfast"
   mkdir -p "$guest"/holdfast/share/holdfast
   cp "$here/init" "$guest"
-  cp "$work"/build/{holdfast,holdfast-runtime} "$work"/build/tests/sim/runtime/holdfast_{probe_driver,deny_call} \
-    tests/sim/runtime/runtime_test.py "$here/fingerprints_test.py" "$guest/holdfast"
+  cp "$work"/build/{holdfast,holdfast-runtime} "$here/fingerprints_test.py" "$guest/holdfast"
+  cp --parents tests/sim/runtime/runtime_test.py tests/support/harness/*.py "$guest/holdfast"
+  cp "$work"/build/tests/sim/runtime/holdfast_{probe_driver,deny_call} "$guest/holdfast/tests/sim/runtime"
   git ls-files -z --cached --others --exclude-standard scenarios ':!*CMakeLists.txt' |
     xargs -0 cp --parents -t "$guest/holdfast/share/holdfast"
   XDG_DATA_HOME=$guest/root/.local/share GOARCH=arm64 npm_config_cpu=arm64 \
@@ -57,7 +58,7 @@ boot() {  # Linux version, processor, suites of init...
 
 install_missing g++-aarch64-linux-gnu qemu-system-arm cpio
 bash "$here/root.sh" "$work" linux-image-cloud-arm64 linux-image-6.12-cloud-arm64 \
-  base-files busybox coreutils dash python3 python3-async-timeout nodejs default-jdk-headless \
+  base-files busybox coreutils dash python3 python3-{async-timeout,pytest} nodejs default-jdk-headless \
   lib{boost-context,boost-program-options,dw,fmt,gmock,hiredis,lua5.1-0,md,re2,seccomp,uv1}-dev nlohmann-json3-dev
 cross_compile
 pack_files

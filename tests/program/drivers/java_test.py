@@ -1,0 +1,141 @@
+"""The Java starters, also in Maven projects. Each step runs one scenario, because a search takes minutes."""
+
+from pathlib import Path
+
+import pytest
+from harness.starters import BOTH, CRASH, PAUSE, RUN, TURNS, Starter, recipes, use_toolchain
+
+pytestmark = pytest.mark.drivers
+RELEASE = "\"return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1]) or 0\""
+SOURCE = "src/main/java/shop/StockLock.java"
+# A's protected code throws. B then tries once, long before the TTL ends.
+THROWS = {"A": [{"acquire": "job"}, {"release": "job", "throws": True}],
+          "B": [{"sleep": "3s"}, {"acquire": "job", "wait": "0s", "on_failure": "skip"}, {"release": "job"}]}
+ONE_TURN = {"A": [{"acquire": "job"}, {"release": "job"}]}
+
+
+def test_java():
+    starter = Starter("java")
+    starter.assert_line("redis.del(")
+    starter.edit("return request.retry(", "if (lock.tryLock(1000)) return new Lease(lock::unlock);\n"
+                                          "Thread.sleep(request.waitMs());\nreturn request.retry(")
+    starter.assert_line("Thread.sleep(", CRASH, "blocked at")
+
+
+def test_error_that_ends_a_java_thread_is_a_library_crash():
+    starter = Starter("java")
+    starter.edit("return request.retry(", "new Thread(() -> { throw new IllegalStateException(); }).start();\n"
+                                          "return request.retry(")
+    starter.assert_library_crash("IllegalStateException")
+
+
+def coordinates(artifact):
+    tags = zip(("groupId", "artifactId", "version"), artifact.split(":"))
+    return "".join(f"<{tag}>{value}</{tag}>" for tag, value in tags)
+
+
+def pom(name, *dependencies, more=""):
+    listed = "".join(f"<dependency>{coordinates(one)}</dependency>" for one in dependencies)
+    more += f"<dependencies>{listed}</dependencies>"
+    return f"""<project><modelVersion>4.0.0</modelVersion>{coordinates(f"shop:{name}:1")}{more}<properties>
+        <maven.compiler.source>17</maven.compiler.source><maven.compiler.target>17</maven.compiler.target>
+        </properties></project>"""
+
+
+def test_jedis_5_in_another_module_goes_from_red_to_green():
+    source = "common/src/main/java/shop/Keys.java"
+    starter = Starter("java", "app/locks/job", {
+        "pom.xml": pom("all", more="<packaging>pom</packaging><modules><module>app</module>"
+                                   "<module>common</module></modules>"),
+        "app/pom.xml": pom("app", "shop:common:1"),
+        "common/pom.xml": pom("common", "redis.clients:jedis:5.2.0"),
+        source: """package shop;
+                public class Keys {
+                  public static void remove(redis.clients.jedis.Jedis redis, String key, String token) {
+                    redis.del(key);
+                  }
+                }"""})
+    starter.edit("redis.del(key)", "shop.Keys.remove(redis, key, token)")
+    starter.assert_line("redis.del(", file=Path(source))
+
+    starter.edit("del(key)", f"eval({RELEASE}, 1, key, token)", Path(source))
+    assert "Compiling" in starter.check(RUN, 0, **PAUSE, requires=BOTH).output
+    assert "Compiling" not in starter.check(RUN, 0).output
+    starter.edit("eval(", "evil(", Path(source))
+    assert "Keys.java:[4" in starter.check(RUN, 3).output
+
+
+def test_lettuce_of_the_parent_gets_its_starter():
+    modules = "<packaging>pom</packaging><modules><module>app</module></modules>"
+    starter = Starter("java", "app/job", {
+        "pom.xml": pom("all", "io.lettuce:lettuce-core:7.9.0.RELEASE", more=modules),
+        "app/pom.xml": pom("app", more=f"<parent>{coordinates('shop:all:1')}</parent>")})
+    starter.assert_line("redis.del(")
+
+
+def test_spring_on_jedis_needs_no_lettuce():
+    spring = "org.springframework.data:spring-data-redis:3.5.4"
+    starter = Starter("java", pom_xml=pom("app", spring, "redis.clients:jedis:6.0.0"))
+    starter.check(RUN, 0, clients={"A": TURNS["A"]}, requires=["A acquired"])
+
+
+def test_project_without_a_client_learns_what_the_starter_needs():
+    assert "redis.clients:jedis" in Starter("java", pom_xml=pom("app")).output
+
+
+def test_redisson_renews_if_the_lock_file_says_so():
+    starter = Starter("java", pom_xml=pom("app", "org.redisson:redisson:3.52.0"))
+    starter.check(RUN, 0, {"watchdog": True}, clients=TURNS, requires=BOTH)
+
+
+@pytest.fixture
+def starter():
+    """Returns a Spring Boot project."""
+    boot = "org.springframework.boot:spring-boot-starter"
+    parent = f"<parent>{coordinates(boot + '-parent:3.5.6')}</parent>"
+    return Starter("java", pom_xml=pom("app", boot + "-data-redis", more=parent), tree={SOURCE: """package shop;
+            public class StockLock {
+              @org.springframework.beans.factory.annotation.Autowired
+              private org.springframework.data.redis.core.StringRedisTemplate redis;
+
+              public void withLock(String key, long ttlMs, Runnable body) {
+                String token = java.util.UUID.randomUUID().toString();
+                if (!redis.opsForValue().setIfAbsent(key, token, java.time.Duration.ofMillis(ttlMs))) return;
+                body.run();
+                if (token.equals(redis.opsForValue().get(key))) redis.delete(key);
+              }
+            }"""})
+
+
+def test_spring_starter_is_red_at_its_line(starter):
+    assert "DEBUG" not in starter.assert_line("redis.delete(").output
+
+
+def test_spring_bean_with_a_callback_goes_from_red_to_green(starter):
+    create_bean, hold = recipes("java")
+    starter.edit("import holdfast.*;", "import holdfast.*;\nimport shop.StockLock;")
+    starter.edit("Template(connections);\n  }", f"Template(connections);\n{create_bean}}}\nStockLock stockLock;")
+    starter.edit("return request.retry", hold + "//")
+    starter.edit('"none", "limited"', '"none", "once"')
+    source = Path(SOURCE)
+    starter.assert_line("redis.delete(", file=source)
+    assert "BUG" in starter.check(RUN + " --explain", 1, {"ttl": "30s"}, clients=THROWS).output.upper()
+
+    script = f"org.springframework.data.redis.core.script.RedisScript.of({RELEASE}, Long.class)"
+    starter.edit("body.run();", "try { body.run(); } finally {", source)
+    starter.edit("delete(key);", f"execute({script}, java.util.List.of(key), token); }}", source)
+    contends_and_throws = {**TURNS, "A": TURNS["A"][:2] + THROWS["A"][1:]}
+    starter.check(RUN, 0, {"ttl": "30s"}, clients=contends_and_throws, requires=BOTH, until="10s")
+
+
+def test_virtual_thread_gets_its_replies_and_has_its_line():
+    starter = Starter("java")
+    starter.edit("lock::unlock", "() -> threads.submit(lock::unlock).get()")
+    starter.edit("  private JedisPool redis;", """  private JedisPool redis;
+            java.util.concurrent.ExecutorService threads = java.util.concurrent.Executors.newVirtualThreadPerTaskExecutor();""")
+
+    # The older JDK comes second, because it cannot load the classes that the newer one has cached.
+    for jdk in ("openjdk-25", "openjdk-21"):
+        use_toolchain(jdk)
+        starter.check(RUN, 0, clients=ONE_TURN, requires=["A released"], until="500ms")
+        starter.assert_line("redis.del(")

@@ -1,0 +1,91 @@
+"""The advice is the smallest change that works, also for public incidents."""
+
+import re
+from pathlib import Path
+
+import pytest
+from harness.locks import explain, protocol, turn
+from harness.program import SCENARIOS, holdfast, read, read_json, write
+
+INCIDENTS = SCENARIOS / "incidents"
+
+
+@pytest.mark.parametrize("name, advice", [("gc-pause", "Make the resource check fencing tokens"),
+                                          ("failover-loses-lock", "WAIT until replicas have confirmed the key"),
+                                          ("fast-server-clock", "Renew the lease with a watchdog")])
+def test_each_demonstrated_failure_is_advised_the_fix_of_the_readme(name, advice):
+    assert re.search(f"remedy {advice} [^.]*. The price: ", holdfast("run --seeds 5 --explain", name).text)
+
+
+def test_each_demonstrated_fix_reads_as_a_success():
+    result = holdfast("run gc-pause-fenced failover-wait-link-held fast-server-clock-watchdog --seeds 5")
+    for verdict in ("data protected despite two holders", "no violation", "no harm from a lease"):
+        assert verdict in result.text
+    page = read("reports-out/failover-wait-link-held-sim-seed-1.trace.html")
+    assert re.search(r"(?s)WAIT 1 \d+ -&gt; 0.*B: acquire jobs/42[^<]* -&gt; ok", page)
+
+
+def test_watchdog_that_stops_after_an_error_is_told_to_go_on():
+    renew = {"send": ["PEXPIRE", "$key", "$lease_ms"], "expect": 1}
+    result = explain(protocol(claim="none", renew=[renew], every="600ms", renew_after_error=False),
+                     clients={"A": turn("0s", "0s", {"work": "4s"}), "B": turn("1s")},
+                     faults=[{"error": "n1", "client": "A", "text": "BUSY", "at": "500ms", "for": "200ms"}])
+    assert "remedy Keep renewing after an error" in result.text
+    assert "renew after errors (renew_after_error: true): prevents it" in result.text
+    assert not re.search(r"Redlock \([^)]*\): prevents", result.text)
+
+
+@pytest.mark.long
+def test_remedies_of_incidents_agree_with_the_tested_fixes():
+    assert "8 of 8" in holdfast("run --explain", INCIDENTS).output
+    results = {one["name"]: one for one in read_json("reports-out/report.json")["scenarios"]}
+    for name, remedy, useless in [
+        ("flash-sale", "random token.*Renew the lease", "longer TTL"),
+        ("redlock-clock", "fencing tokens", "watchdog"),
+        ("late-packet", "fencing tokens.*leaves two holders", "watchdog"),
+        ("jepsen-split", "replicas: 2, abort_on_loss: true", "WAIT"),
+        ("min-replicas", "^WAIT.*replicas: 1", "fencing"),
+        ("fast-restart", "appendfsync always", "fencing"),
+        # The promoted replica has no replica of its own, so with WAIT it grants no lock.
+        ("migration-failover", "^WAIT.*no lock is granted", "longer TTL"),
+    ]:
+        run = results[name]["violations"][0]
+        assert re.search(remedy, " ".join(label["remedy"] for label in run["labels"]))
+        outcomes = {fix["name"]: fix["outcome"] for fix in run["fixes"]}
+        assert outcomes[useless] not in ("prevents it", "protects the data")
+    assert '"power cut" violates' in results["aof-everysec"]["verdict"]
+    for page in [*Path().glob("reports-out/*.html"), Path("reports-out/report.md")]:
+        assert str(INCIDENTS) not in page.read_text()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name, expect, settings", [
+    ("flash-sale", "no violation", ['lock={"ttl":"1s","watchdog":true}']),
+    # This remedy has a price: the minority's side gets no lock.
+    ("jepsen-split", "sometimes a stuck lock", ["lock.replicas=2", "abort_on_loss=true"]),
+    ("min-replicas", "no violation", ["lock.replicas=1"]),
+    ("fast-restart", "no violation", ["servers.n1.persistence=aof_always"]),
+])
+def test_printed_remedies_remove_the_harm(name, expect, settings):
+    options = (f"--set={one}" for one in [f"expect={expect}", *settings])
+    holdfast("run --seed 500", INCIDENTS / f"{name}.json", *options)
+
+
+@pytest.mark.long
+def test_fix_that_depends_on_the_time_of_the_fault_gets_no_credit():
+    # The clock gains 7 s. The key survives only if a renewal falls into that second.
+    turn = [{"acquire": "job", "wait": "20s"}, {"work": "8s"}, {"release": "job"}]
+    write("a.json", {
+        "servers": {"n1": {}},
+        "lock": {"ttl": "9s", "watchdog": False},
+        "clients": {"A": turn, "B": [{"sleep": "100ms"}, *turn]},
+        "faults": [{"clock": "n1", "rate_ppm": 7_000_000, "at": "2500ms", "for": "1s"}],
+        "expect": "two holders",
+    })
+    assert re.search("watchdog.*delays it; it returns if the faults come", holdfast("run a.json --seeds 1 --explain").output)
+
+
+@pytest.mark.long
+@pytest.mark.live
+def test_incidents_on_real_redis():
+    assert "16 of 16" in holdfast("run --world both", INCIDENTS).output

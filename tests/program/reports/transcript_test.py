@@ -1,0 +1,66 @@
+"""The commands, callers and source lines that the run of a bug shows."""
+
+import re
+
+from harness.locks import assert_bug, assert_label, driver, explain, home_made, run, search, turn, works
+from harness.program import LOCKS
+
+LATE_RELEASE = {"A": try_once("0s", {"work": "3s"}), "B": try_once("2500ms", {"work": "1s"}),
+                "C": try_once("3200ms", {"work": "100ms"})}
+DRIVER = LOCKS / "hard_to_explain.py"
+
+
+def try_once(start, *steps):
+    return [{"sleep": start}, {"acquire": "job", "on_failure": "skip"}, *steps, {"release": "job"}]
+
+
+def line_of(code):
+    """Returns the driver's line with this code, as the reports name it."""
+    lines = DRIVER.read_text().splitlines()
+    return f"{DRIVER.name}:{next(number for number, line in enumerate(lines, 1) if code in line)}"
+
+
+def test_line_is_found_in_an_async_generator():
+    result = explain(driver("hard_to_explain", design="async_with"), clients=LATE_RELEASE)
+    line = line_of("async_client.delete")
+    assert f"{line} in guard" in result.text
+    assert re.search(rf"> 3.00\d s DEL job -> 1; deleted B's key \({line}\)", result.text)
+    assert f"({line_of('async_client.set')})" in result.text
+
+
+def test_run_says_which_callers_share_a_process():
+    result = search(driver("hard_to_explain", design="token_per_process"))
+    assert result.bugs == {"shared-token"}
+    assert re.search(r"run \w and \w are callers in the same process", result.text)
+    assert '"owner": "process"' in result.text
+
+
+def test_long_silence_is_shown():
+    result = explain(driver("hard_to_explain", design="sleeps_after_refusal"),
+                     clients={"A": turn(), "B": turn("100ms", "60s")})
+    assert re.search(r"B: acquire job .* -> nil .* sends nothing for \d", result.text)
+    assert re.search(rf"blocked at \S*{line_of('time.sleep(300)')}", result.text)
+
+
+def test_call_that_sent_nothing_shows_the_earlier_failure():
+    scenario = {"clients": {"A": works("3s") + turn("6s", "0s"), "B": turn("1s", "0s")}}
+    assert_label(run(home_made("busy-after-failed-release"), **scenario), "progress",
+                 r"A: release job -> failed 3\.00\d s script [^(]*\(home_made.py:\d+\) 9\.00\d s A: acquire job -> failed Page")
+    assert not run(home_made(""), **scenario).bugs
+
+
+def test_command_of_a_background_thread_is_not_blamed_on_the_call():
+    result = search(home_made("early-watchdog", watchdog=True), "--faults crash")
+    assert re.search(r"> [\d.]+ s PEXPIRE .* in another thread.* Start the watchdog only after", result.text)
+
+
+def test_callers_of_one_process_are_named_as_such():
+    clients = {"A": works("3s"), "B": {"process": "A", "steps": works("1500ms", "1s")},
+               "C": {"process": "A", "steps": turn("3100ms")}}
+    assert "B and C are callers in the same process" in run(home_made("bare-del"), clients=clients).text
+
+
+def test_renewal_that_is_never_sent_has_no_line():
+    result = search(driver("one_mistake", mistake="never-renews", watchdog=True))
+    assert_bug(result, "not-renewed")
+    assert " line " not in result.text

@@ -1,0 +1,88 @@
+"""Resets, retransmissions, and a host name that moves to a promoted replica."""
+
+import re
+
+import pytest
+from harness.locks import works
+from harness.program import LOCKS, SCENARIOS, holdfast, run_scenario, write
+
+WITH_REPLICA = {"servers": {"n1": {}, "r1": {"replica_of": "n1"}}}
+LONG_LEASE = {"lock": {"ttl": "60s", "watchdog": False, "request_timeout": "300ms"}}
+MOVED_NAME = str(LOCKS / "looks_up_host.py")
+
+
+def overlaps(file, *options):
+    """Returns in how many of 100 seeds a scenario has two holders. It must have them in fewer than all."""
+    result = holdfast("run --seeds 100 --set expect={} --set requires=[]", file, *options, status=1)
+    return int(re.search(r"mutual-exclusion.*? in (\d+) of 100", result.output)[1])
+
+
+def test_replica_usually_reads_what_arrived_before_a_reset():
+    # Redis 7.0.15 lost the key in 2 of 14 runs: if it first tries to send an ACK, it closes the link unread.
+    write("case.json", WITH_REPLICA | LONG_LEASE | {
+        "clients": {"A": works("4s", "1s", None), "B": works("100ms", "4s", None)},
+        "faults": [{"pause": "r1", "at": "500ms", "for": "2s"},
+                   {"partition": ["n1", "r1"], "mode": "refuse", "at": "1700ms"},
+                   {"promote": "r1", "at": "3300ms"}]})
+    assert overlaps("case.json") < 30
+
+
+def test_buffered_link_needs_no_retransmission():
+    file = SCENARIOS / "regressions/links/healed-link-waits-for-retransmission.json"
+    assert overlaps(file) > 50
+    holdfast("run --seeds 100 --set expect={} --set faults.0.mode=buffer", file)
+
+
+def test_explanation_names_the_retransmission():
+    result = holdfast("run --seeds 1 --explain", SCENARIOS / "regressions/links/healed-link-waits-for-retransmission.json")
+    assert "the link healed at 9.000 s, but TCP's next retransmission" in result.text
+
+
+def test_driver_looks_up_the_moved_name():
+    scenario = WITH_REPLICA | {
+        "lock": {"driver": MOVED_NAME, "ttl": "10s"}, "seeds": 2,
+        "clients": {"A": works("3s", "3s", None), "B": works("100ms", "2s", None)},
+        "faults": [{"promote": "r1", "at": "1s", "name_moves_after": "500ms"},
+                   {"crash": "B", "at": "1s", "restart_after": "1s"}]}
+    run_scenario(scenario | {"requires": ["A acquired", "B never acquired"]}, "--allow-exec")
+    scenario["lock"]["options"] = {"stays": True}
+    assert "Stop or demote it" in run_scenario(scenario, "--allow-exec", status=1).output
+
+    # The client that stays is refused for ever, and the other one is not affected.
+    scenario["faults"][0]["old_master_demoted_after"] = "0s"
+    scenario["clients"]["A"] = [{"sleep": "8s"}, {"acquire": "job", "wait": "60s"}]
+    assert re.search(r"(?s)a stuck lock.*looks the name up again", run_scenario(scenario, "--allow-exec", status=1).output)
+
+
+def test_demoted_master_explains_no_later_loss():
+    result = run_scenario(WITH_REPLICA | LONG_LEASE | {
+        "clients": {"A": works("5s", "60s", None), "B": works("1s", "62s", None)}, "seeds": 2,
+        "faults": [{"promote": "r1", "at": "1s", "name_moves_after": "0s", "old_master_demoted_after": "0s"},
+                   {"evict": "r1", "key": "job", "at": "61s"}]}, status=1)
+    assert "eviction" in result.limits
+
+
+def test_later_promotion_keeps_the_name():
+    run_scenario(LONG_LEASE | {
+        "servers": WITH_REPLICA["servers"] | {"r2": {"replica_of": "n1"}}, "seeds": 2,
+        "clients": {"A": works("1s", "30s", None)}, "requires": ["A acquired"],
+        "faults": [{"promote": "r1", "at": "1s", "name_moves_after": "10s", "old_master_demoted_after": "0s"},
+                   {"promote": "r2", "at": "3s", "name_moves_after": "1s", "old_master_demoted_after": "0s"}]})
+
+
+def test_holder_with_an_idle_connection_is_told():
+    run_scenario(WITH_REPLICA | {
+        "lock": {"ttl": "300s", "watchdog": False}, "abort_on_loss": True, "seeds": 2, "until": "400s",
+        "clients": {"A": works("200s", "2s", None), "B": works("1s", "100s", None)},
+        "faults": [{"flush": "n1", "at": "69s"}, {"crash": "n1", "at": "70s"},
+                   {"promote": "r1", "at": "71s", "name_moves_after": "1s"}],
+        "requires": ["A lost", "B acquired"], "expect": {"key-lost": "violated"}})
+
+
+@pytest.mark.live
+def test_fault_at_the_start_precedes_connect():
+    run_scenario({
+        "servers": {"n1": {}}, "lock": {"driver": MOVED_NAME, "ttl": "2s"}, "seeds": 1,
+        "clients": {"A": works("1ms", "1500ms", None), "B": works("1ms", "0s", None)},
+        "faults": [{"partition": ["A", "n1"], "mode": "refuse", "at": "0s", "for": "1s"}],
+        "requires": ["A never acquired", "B acquired"]}, "--allow-exec", "--world", "both")

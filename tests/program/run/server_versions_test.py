@@ -1,0 +1,70 @@
+"""The commands and rules of each server version, and commands that the simulator lacks."""
+
+import re
+
+import pytest
+from harness.locks import DELETE, assert_passes, judge, plain, protocol, run, search, turn, works
+from harness.program import SCENARIOS, holdfast, read_json, run_scenario
+
+ADVICE = 'rejected DELEX, which its version (by default Redis 7.0) lacks; if your server has it, set "version": "8.4"'
+CLIENTS = {"A": turn(), "B": turn("200ms") + [{"sleep": "1s"}]}
+
+
+@pytest.mark.parametrize("command, release, status", [("test --max-faults 0", "DELEX?", 0), ("run --seeds 1", "DELEX?", 0),
+                                                      ("test", "DELEX", 3)])
+def test_newer_command_is_named_after_a_pass_and_after_an_error(command, release, status):
+    result = judge(command, plain(wait="once", release=release), status=status)
+    assert ADVICE in result.text
+
+
+def test_newer_option_in_a_script_is_named():
+    release = [{"script": "redis.pcall('SET', 'x', 1, 'IFEQ', 0)"}, DELETE]
+    assert "rejected SET IFEQ" in run(protocol(release=release)).text
+
+
+def test_later_release_has_the_command_and_shows_its_misuse():
+    result = search(plain(release="DELEX?"), "", servers={"n1": {"version": "8.8"}})
+    assert result.bugs == {"deleted-by-non-owner"}
+    assert "rejected DELEX" not in result.text
+
+
+@pytest.mark.parametrize("version, status", {"9.0.1": 0, "valkey-9.1": 0, "6.0": 2, "10.0": 2, "valkey-7": 2}.items())
+def test_version_must_be_a_known_release(version, status):
+    run({}, servers={"n1": {"version": version}}, status=status)
+
+
+@pytest.mark.parametrize("name, step", {"PFADD": {"script": "redis.call('PFADD', 'audit', 'a')"},
+                                        "SETBIT": {"send": ["SETBIT", "$key", "0", "1"]},
+                                        "IFDEQ": {"send": ["DELEX", "$key", "IFDEQ", "72e2030f8c76163f"]}}.items())
+def test_what_is_not_simulated_gives_no_verdict(name, step):
+    for command in ("run --seeds 1", "test --budget 30runs"):
+        result = judge(command, protocol(release=[step, DELETE]), clients=CLIENTS,
+                       servers={"n1": {"version": "8.4"}}, status=3)
+        assert name in result.text
+
+
+@pytest.mark.live
+def test_what_is_not_simulated_runs_live():
+    audit = {"script": "redis.call('PFADD', 'audit', 'a')"}
+    lock = {**protocol(release=[audit, DELETE]), "request_timeout": "500ms"}  # Clients linger for four of these.
+    assert_passes(judge("run --world live", lock, clients=CLIENTS, worlds=["sim", "live"]))
+
+
+def test_redis_7_0_has_its_own_rules():
+    run = "run --seeds 20 --set servers.n1.version=7.0"
+    holdfast(run, "--set=expect={}", "--set=min_checked=0", SCENARIOS / "servers/redis-server/wait-ignores-reads.json")
+    holdfast(run, '--set=expect="a lease without its key"', SCENARIOS / "servers/valkey-server/replica-keeps-open-slot.json")
+
+
+def test_default_version_has_the_newer_rule_for_wait():
+    scenario = read_json(SCENARIOS / "servers/redis-server/wait-ignores-reads.json")
+    del scenario["servers"]["n1"]["version"]
+    run_scenario(scenario, "--seeds", "20")
+
+
+@pytest.mark.live
+def test_replay_names_the_installed_version():
+    result = run_scenario({
+        "servers": {"n1": {}}, "lock": {"ttl": "1s", "watchdog": False}, "seeds": 1,
+        "clients": {"A": works("2s", "0s", None), "B": works("100ms", "1300ms", None)}}, "--world", "both", status=1)
+    assert re.search(r"replay: .*--set servers\.n1\.version=", result.output)

@@ -1,0 +1,63 @@
+"""The keys "work", "survives" and "max_unused" in `holdfast run`."""
+
+import re
+
+import pytest
+from harness.program import holdfast, run_scenario, write
+
+LOCK = {"servers": {"n1": {}}, "lock": {"ttl": "2s", "watchdog": False}, "seeds": 6}
+# A's key blocks B for about 1.5 s after the crash.
+HOLDER_DIES = {"clients": {"A": [{"acquire": "k"}, {"work": "1s"}, {"release": "k"}],
+                           "B": [{"sleep": "200ms"}, {"acquire": "k", "wait": "9s"}, {"release": "k"}]},
+               "faults": [{"crash": "A", "at": "500ms"}]}
+TOO_LONG = r'unused for 1\.\d+ s \(seed \d\), but "max_unused" is 1 s'
+
+
+@pytest.mark.parametrize("keys, error", [({"work": "0.5ttl"}, "must not change with the TTL"),
+                                         ({"work": "10us"}, "1ms or longer"),
+                                         ({"survives": ["pause"]}, "must be an object"),
+                                         ({"survives": {"pause": "1ttl"}}, "must not change with the TTL"),
+                                         ({"survives": {"pause": "0s"}}, "longer than 0s"),
+                                         ({"survives": {"pause": False}}, "must be true or a duration"),
+                                         ({"app": {}, "max_unused": "1s"}, "does not apply to an application")])
+def test_invalid_values_are_errors(keys, error):
+    assert error in run_scenario(LOCK | keys, status=2).output
+
+
+def test_default_clients_do_the_job():
+    assert "warning" not in run_scenario(LOCK | {"work": "1s"}).output
+    assert "two holders" in run_scenario(LOCK | {"work": "3s"}, status=1).output
+
+
+def test_keys_without_effect_get_a_warning():
+    clients = {"A": {"count": 2, "steps": [{"acquire": "k", "wait": "9s"}, {"work": "1s"}, {"release": "k"}]}}
+    result = run_scenario(LOCK | {"work": "1s", "survives": {"pause": "1s"}, "clients": clients})
+    assert result.output.count("only holdfast test reads it") == 2
+
+
+def test_longer_time_fails_and_its_run_can_be_replayed():
+    write("a.json", LOCK | HOLDER_DIES | {"max_unused": "1s"})
+    result = holdfast("run a.json", status=1)
+    replayed = holdfast(re.search("replay: holdfast (.*)", result.output)[1], status=1)
+    assert re.search(TOO_LONG, result.output)[0] in replayed.output
+    holdfast("run a.json --set max_unused=1ttl")
+
+
+def test_shards_name_the_same_run():
+    write("a.json", LOCK | HOLDER_DIES | {"max_unused": "1s"})
+    whole = re.search(TOO_LONG, holdfast("run a.json", status=1).output)[0]
+    for shard in ("1/2", "2/2"):
+        holdfast("run a.json --shard", shard)
+    assert whole in holdfast("merge reports-out", status=1).output
+
+
+def test_limit_of_the_lock_file_is_not_inherited():
+    write("lock.json", LOCK | {"max_unused": "1s"})
+    write("a.json", HOLDER_DIES | {"lock_file": "lock.json"})
+    holdfast("run a.json")
+
+
+@pytest.mark.live
+def test_limit_is_scaled():
+    write("a.json", LOCK | HOLDER_DIES | {"max_unused": "1s"})
+    assert '"max_unused" is 500 ms' in holdfast("run a.json --world live --scale 0.5", status=1).output

@@ -1,0 +1,81 @@
+"""The search places the fault that a mistake needs, and follows the mistake to its harm."""
+
+import re
+
+import pytest
+from harness.locks import SET, THREE_MASTERS, assert_bug, driver, flawed, home_made, judge, protocol, search, service
+
+
+def test_deadline_of_an_extension_is_followed_to_its_harm():
+    assert_bug(search(driver("one_mistake", mistake="extends-from-reply"), "--faults pause"), "wrong-deadline")
+
+
+@pytest.mark.long
+def test_protected_code_throws():
+    assert_bug(search(driver("one_mistake", mistake="no-finally", with_block=True)), "key-left-behind")
+    assert search(driver("one_mistake", with_block=True)).status == 0
+
+
+def test_each_key_is_evicted_alone():
+    assert_bug(search(driver("receipt_key"), "--faults evict"), "deleted-by-non-owner")
+
+
+def test_minority_replies_with_errors():
+    result = search(flawed(mistake="error-fails-attempt"), "--faults error", servers=THREE_MASTERS)
+    assert_bug(result, "progress", "n3")
+
+
+def test_lead_is_a_bug_only_with_harm():
+    long_ttl = protocol(acquire=[{**SET, "send": SET["send"][:-2] + ["EX", "$lease_ms"]}])
+    harmless = search(long_ttl)
+    assert (harmless.status, harmless.labels) == (0, {"long-ttl"})
+    assert_bug(search(long_ttl, "--faults crash"), "long-ttl", "Covered 1 run")
+
+
+def test_lead_of_a_random_run_can_be_replayed():
+    # A server with the name of a generated client turns the planned trials off.
+    result = search({"protocol": "setnx-only", "ttl": "2s"}, "--budget 3runs", servers={"N": {}})
+    assert_bug(result, "key-without-ttl")
+
+
+def test_command_on_an_error_path_is_a_site():
+    result = search(flawed(mistake="cleans-up-by-get-then-del"), "--faults drop_reply,pause")
+    assert_bug(result, "deleted-by-non-owner-in-acquire")
+
+
+@pytest.mark.long
+def test_error_hits_only_the_release():
+    result = judge("test --faults error --max-faults 1", service("renews-until-gone", watchdog=True))
+    assert "zombie-renewal" in result.bugs
+
+
+def assert_one_bug(result, *phrases):
+    assert (result.status, len(result.bugs)) == (1, 1)
+    for phrase in phrases:
+        assert re.search(phrase, result.text)
+
+
+@pytest.mark.long
+def test_stall_is_confirmed_within_the_fault_filter():
+    assert_one_bug(search(service("busy-after-loss"), "--faults pause"), "a stuck lock")
+
+
+def test_search_goes_on_until_it_can_name_the_cause():
+    result = search(home_made("setnx-then-expire"), "--faults pause,crash")
+    assert result.bugs == {"key-without-ttl"}
+    assert re.search(r"\| return self.client.setnx.* remedy Set the value and the TTL", result.text)
+
+
+@pytest.mark.drivers
+@pytest.mark.parametrize("tries_once", [False, True])
+def test_callers_of_a_lock_that_tries_once_ask_again(tries_once):
+    result = judge("test --faults pause", flawed(mistake="get-then-del", once=tries_once))
+    assert result.bugs == {"deleted-by-non-owner"}
+    assert "pause" in result.labels
+
+
+@pytest.mark.drivers
+@pytest.mark.parametrize("options, bugs", [({"mistake": "failure-leaks-connection"}, {"progress"}), ({}, set())])
+def test_failures_add_up_in_a_long_outage(options, bugs):  # redlock-universal 0.8.2
+    result = judge("test --faults error", flawed(**options))
+    assert result.bugs == bugs

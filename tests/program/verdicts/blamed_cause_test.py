@@ -1,0 +1,118 @@
+"""Which mistake a violation is put down to, if several could explain it."""
+
+import re
+
+import pytest
+from harness.locks import (assert_bug, assert_label, assert_separates, driver, explain, flawed, home_made, judge, run,
+                           search, turn, works)
+from harness.program import LOCKS, read_json
+
+
+def test_ttl_margin_is_a_note_that_hides_nothing():  # go-zero 1.3.1
+    clients = {"A": turn(), "B": turn("200ms")}
+    assert_separates("release-does-nothing", "key-left-behind", options={"margin": 1.0}, clients=clients)
+    assert "keys get up to 1 s more than the lease" in run(flawed(margin=1.0), clients=clients).text
+    assert_label(run(flawed(margin=60.0), clients=clients), "long-ttl")
+
+
+def test_error_taken_for_success_is_no_shared_token():
+    result = run(flawed(mistake="error-is-success", constant_token=True),
+                 clients={"A": turn("0s", "0s", {"work": "1s"}), "B": turn("500ms")},
+                 faults=[{"error": "n1", "text": "OOM", "client": "B", "at": "400ms", "for": "200ms"}])
+    assert_label(result, "granted-without-reply")
+
+
+def test_callers_of_one_process_may_share_a_token():
+    clients = {"A": turn("0s", "0s", {"work": "1s"}), "B": {"process": "A", "steps": turn("500ms")}}
+    result = run(flawed(mistake="reenters-by-token", constant_token=True), clients=clients)
+    assert result.bugs == {"shared-token"}
+
+
+def test_keys_that_two_callers_set_at_once_with_one_token_show_a_shared_token():
+    # After the pause, B's late DEL and the next attempts of A and C are sent in the same instant.
+    clients = {"A": turn("1s"), "B": {"process": "A", "steps": turn("0s", "0s", {"work": "1.5s"})},
+               "C": {"process": "A", "steps": turn("1s")}}
+    pause = {"pause": "A", "on": {"client": "A", "point": "before_release"}, "for": "1s"}
+
+    def bugs(protocol):  # A report has only the first seed that violates a property.
+        return {bug for seed in range(1, 16) for bug in judge(
+            f"run --seed {seed} --seeds 1", {"protocol": protocol}, clients=clients, faults=[pause]).bugs}
+
+    assert bugs("constant-value") == {"shared-token"}
+    assert not bugs("set-nx-px")
+
+
+def test_acquire_that_reuses_its_old_key():
+    result = search(driver("hard_to_explain", design="reuses_old_key"), "--faults error --max-faults 1")
+    assert result.bugs == {"reused-old-key"}
+    assert "restart the TTL" in result.text
+
+
+def try_once(start, *steps):
+    return [{"sleep": start}, {"acquire": "job", "on_failure": "skip"}, *steps, {"release": "job"}]
+
+
+def test_refused_acquire_is_no_watchdog():
+    retry = {"acquire": "job", "wait": "10s", "on_failure": "retry"}
+    result = explain(driver("hard_to_explain", design="refusal_extends"),
+                     clients={"A": [*try_once("0s"), retry, {"release": "job"}]})
+    assert result.bugs == {"extended-by-non-owner-in-acquire"}
+    assert "Stop the watchdog" not in result.text
+
+
+@pytest.mark.long
+def test_pool_of_tokens_gets_its_run_and_no_guess():
+    result = judge("test --faults pause --max-faults 1", driver("hard_to_explain", design="token_pool") | {"permits": 2})
+    assert (result.status, result.bugs) == (1, {"mutual-exclusion"})
+    assert result.text.count("BUG:") == 1
+    assert "RPUSH job:free permit2" in result.text
+    assert not re.search(" remedy |'s permit", result.text)
+
+
+def test_error_that_is_taken_for_success_has_its_own_cause():
+    assert_label(search(home_made("error-is-success"), "--faults partition"), "granted-without-reply",
+                 r"\| return self.client.set\(")
+
+
+def test_command_after_the_harm_is_not_its_cause():
+    result = run(home_made("ignores-failed-renewals", watchdog=True), clients={"A": works("9s"), "B": turn("1s")},
+                 faults=[{"partition": ["A", "n1"], "at": "100ms", "for": "7s"}])
+    assert result.bugs == {"loss-notification"}
+    assert "if none has succeeded for a TTL" in result.text
+
+
+def test_mistake_that_hits_a_holder_without_a_lease_is_a_weakness():
+    stall = {"partition": ["B", "n1"], "mode": "buffer", "on": {"client": "B", "point": "command_sent"},
+             "for": "2500ms"}
+    result = run(home_made("token-from-clock", timeout=9.0), faults=[stall],
+                 clients={"A": works("3s"), "B": works("1500ms"), "C": turn("3100ms")})
+    assert_label(result, "shared-token")
+    assert not result.bugs
+
+
+def test_shared_token_is_no_cause_of_a_delete_that_compares_nothing():
+    clients = {"A": works("3s"), "B": works("1500ms", "100ms"), "C": turn("3100ms")}
+    for release, cause in (("bare-del", "deleted-by-non-owner"), ("get-then-del", "shared-token")):
+        assert run(home_made(f"token-from-clock {release}"), clients=clients).bugs == {cause}
+
+
+def test_correct_release_is_not_blamed_for_an_overwritten_key():
+    result = search(driver("one_mistake", mistake="renews-by-set", watchdog=True), "--faults pause")
+    assert_bug(result, "renewal-recreates-key", "also shows overwritten-by-non-owner", "return self.client.set(")
+
+
+def test_refused_caller_has_no_shared_token():
+    assert_bug(search(driver("ignores_refusal")), "granted-without-quorum")
+
+
+def test_write_that_removed_the_ttl_is_blamed():
+    assert_bug(search(read_json(LOCKS / "renewal-drops-ttl.json"), ""), "key-without-ttl-in-renewal", "> 3.001 s script")
+
+
+def test_ttl_of_the_lock_file_is_believed():
+    assert_bug(search(driver("one_mistake", mistake="seconds-as-milliseconds")), "short-ttl", "a TTL of 2 ms, but",
+               "without a watchdog")
+
+
+def test_release_that_does_not_wait_for_the_protected_code():
+    assert_bug(search(driver("one_mistake", mistake="releases-at-once")), "deleted-by-owner", "Wait until the protected code")

@@ -1,0 +1,66 @@
+"""Waiters that get the lock late or never."""
+
+import pytest
+from harness.locks import assert_label, assert_passes, assert_separates, flawed, judge, plain, run, turn
+
+
+def test_stall_that_ends_is_told_from_one_that_does_not():  # redlock-universal 0.8.2 and 0.8.5
+    scenario = {"clients": {"A": turn() + turn("1s", "320s")}, "until": "330s",
+                "faults": [{"error": "n1", "text": "OOM command not allowed", "at": "1s", "for": "2s"}]}
+    assert_label(run(flawed(cool_down=1e6), **scenario), "progress")
+    assert_label(run(flawed(cool_down=60.0), **scenario), "slow-recovery", "it got the lock at 61")
+
+
+def test_stall_quotes_the_error():  # aioredlock 0.7.0
+    assert_separates("loads-script-once", "progress", "script job -> NOSCRIPT",
+                     clients={"A": turn() + turn("300s")}, until="320s",
+                     faults=[{"restart": "n1", "at": "1s"}])
+
+
+def waiter(**options):
+    return [{"sleep": "1s"}, {"acquire": "job", "on_failure": "retry", **options}, {"release": "job"}]
+
+
+def test_caller_retries_at_its_own_interval_with_whole_milliseconds():
+    clients = {"A": turn("0s", "0s", {"work": "1500ms"}), "B": waiter(wait="9s", retry="3s")}
+    assert_passes(run(plain(wait="once"), clients=clients, requires=["B acquired after 4s"]))
+
+
+def test_caller_that_retries_seldom_is_stalled_and_sees_the_error():
+    result = run(plain(wait="once", breaks=True) | {"ttl": "1h"}, until="5h",
+                 clients={"A": waiter(wait="4h", retry="144s"), "B": waiter(wait="4h", retry="144s")})
+    assert "progress" in result.bugs
+    assert "-> failed: ValueError: the pool is closed" in result.text
+
+
+def test_busy_waiter_that_gets_the_lock():
+    assert_separates("waiter-spins", "busy-loop", clients={"A": turn(), "B": turn("200ms")})
+
+
+def semaphore(script, remove, permits, status):
+    protocol = {"holdfast-protocol": 1, "name": "semaphore", "claim": "deadline",
+                "acquire": [{"script": script, "args": ["$token", "$permits", "$lease_ms"], "expect": 1}],
+                "release": [{"send": [remove, "$key", "$token"]}]}
+    return judge("test --faults=crash", {"protocol": protocol, "permits": permits}, status=status)
+
+
+@pytest.mark.parametrize("count, add, remove, permits", [("SCARD", "'SADD', KEYS[1], ARGV[1]", "SREM", 4),
+                                                         ("HLEN", "'HSET', KEYS[1], ARGV[1], 1", "HDEL", 10)])
+def test_waiter_that_renews_dead_permits_is_blamed(count, add, remove, permits):
+    result = semaphore(f"""
+                local got = redis.call('{count}', KEYS[1]) < tonumber(ARGV[2]) and redis.call({add})
+                redis.call('PEXPIRE', KEYS[1], ARGV[3])
+                return got""", remove, permits, status=1)
+    assert "extended-by-non-owner-in-acquire" in result.output
+    assert "PEXPIRE" in result.output
+
+
+def test_waiter_may_renew_the_key_if_each_permit_expires():
+    semaphore("""
+            local time = redis.call('TIME')
+            local now = time[1] * 1000 + math.floor(time[2] / 1000)
+            redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', now)
+            local got = redis.call('ZCARD', KEYS[1]) < tonumber(ARGV[2])
+                and redis.call('ZADD', KEYS[1], now + ARGV[3], ARGV[1])
+            redis.call('PEXPIRE', KEYS[1], ARGV[3])
+            return got""", "ZREM", 10, status=0)

@@ -1,0 +1,1 @@
+"""The helpers of the Python tests. Start with program.py."""
