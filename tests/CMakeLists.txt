@@ -136,14 +136,7 @@ holdfast_tests(scenarios/commands unit holdfast_sweep holdfast_search
 holdfast_tests(scenarios/worlds/live live holdfast_live_analysis holdfast_tcp Hiredis::Hiredis
   AND conformance/tcp scenarios/faults
   LONG-LIVE LiveSentinels.* RoleWatcherTest.*)
-holdfast_tests(scenarios/cli unit holdfast_live
-  LIVE *CtrlC* *TimeBudget* *.Interrupted* *.ReachesLive* *.HangingProcess* *.CompilerIs* *.IsThreeOnRedis*
-    HostileFile.ProtocolCannot* HostileFile.*Server HostileFile.*Servers HostileFile.Denial* Report.LivePage*
-  LONG ExpensiveScript.CountsTowards* SweepCommand.RunBudgetGives*
-  LONG-LIVE LiveRun.* TestCommand.Confirms* *.EndsTheCommandAfterAMinute)
-foreach(name live cli)
-  add_dependencies(holdfast_${name}_test holdfast)
-endforeach()
+add_dependencies(holdfast_live_test holdfast)
 holdfast_command_test("live: connections may use the same source port" long-live
   bash tests/scenarios/worlds/live/source_ports_test.sh $<TARGET_FILE:holdfast>)
 holdfast_command_test("cli: --redis accepts URLs and never reveals the password" live

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "tests/scenarios/cli/started_program.h"
 #include "tests/support/finding.h"
+#include "tests/support/started_program.h"
 
 namespace holdfast::test {
 namespace {
@@ -18,7 +18,7 @@ using Words = std::vector<std::string>;
 class SoakProgram : public StartedProgram {
  public:
   SoakProgram(const Sandbox& place, const Words& arguments)
-      : StartedProgram(place, arguments, {}, {}, "tests/holdfast_soak") {}
+      : StartedProgram(place, arguments, {}, "tests/holdfast_soak") {}
 };
 
 Json soaked(const Words& arguments) {

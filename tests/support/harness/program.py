@@ -47,10 +47,10 @@ class Result:
 
 
 @contextlib.contextmanager
-def start(*words, env=None):
+def start(*words, **popen_options):
     """Starts Holdfast, and kills it if it still runs at the end of the `with` block."""
-    with subprocess.Popen(["holdfast", *words], executable=PROGRAM, env=env, text=True,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+    defaults = {"text": True, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+    with subprocess.Popen(["holdfast", *words], executable=PROGRAM, **defaults | popen_options) as process:
         try:
             yield process
         finally:

@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/scenarios/cli/started_program.h"
 #include "tests/scenarios/worlds/live/one_redis.h"
+#include "tests/support/started_program.h"
 
 namespace holdfast::test {
 namespace {

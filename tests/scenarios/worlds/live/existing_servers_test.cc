@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/live/backends/redis/monitor.h"
@@ -12,8 +13,8 @@
 #include "scenarios/src/worlds/live/client/key_prefix.h"
 #include "scenarios/src/worlds/live/network/server_address.h"
 #include "sim/os/environment_failure.h"
-#include "tests/scenarios/cli/started_program.h"
 #include "tests/scenarios/worlds/live/one_redis.h"
+#include "tests/support/started_program.h"
 
 namespace holdfast::live {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/scenarios/cli/started_program.h"
+#include "tests/support/started_program.h"
 
 namespace holdfast::test {
 namespace {

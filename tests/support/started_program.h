@@ -13,7 +13,6 @@
 #include <fstream>
 #include <functional>
 #include <iterator>
-#include <set>
 #include <string>
 #include <thread>
 #include <utility>
@@ -54,11 +53,6 @@ class Sandbox {
     std::ofstream(work() / name, std::ios::binary) << text;
     return name;
   }
-  std::set<std::string> files() const {
-    std::set<std::string> names;
-    for (const auto& entry : fs::directory_iterator(work())) names.insert(entry.path().filename());
-    return names;
-  }
   bool tmp_is_empty() const { return fs::is_empty(tmp()); }
 
  private:
@@ -68,14 +62,10 @@ class Sandbox {
 // A child process in its own process group, like a shell job. It is killed if the test exits.
 class StartedProgram {
  public:
-  // Starts `program` from the build folder. A non-empty `search_path` replaces PATH. A non-empty
-  // `output` names a device that receives stdout, which is then not captured.
+  // Starts `program` from the build folder. A non-empty `search_path` replaces PATH.
   StartedProgram(const Sandbox& sandbox, const std::vector<std::string>& arguments,
-                 const std::string& search_path = {}, const std::string& output = {},
-                 const std::string& program = "holdfast")
-      : out_(output.empty() ? sandbox.path("out").string() : output),
-        err_(sandbox.path("err")),
-        device_(!output.empty()) {
+                 const std::string& search_path = {}, const std::string& program = "holdfast")
+      : out_(sandbox.path("out")), err_(sandbox.path("err")) {
     std::vector<std::string> words{"holdfast"};
     words.insert(words.end(), arguments.begin(), arguments.end());
     std::vector<char*> argv;
@@ -105,8 +95,6 @@ class StartedProgram {
   // Sends SIGINT to the process group, as Ctrl-C does.
   void interrupt() const { kill(-pid_, SIGINT); }
 
-  void send(int signal) const { kill(pid_, signal); }
-
   Outcome wait() {
     int status = 0;
     while (waitpid(pid_, &status, 0) < 0 && errno == EINTR) {
@@ -114,7 +102,7 @@ class StartedProgram {
     ended_ = true;
     Outcome outcome;
     outcome.code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-    if (!device_) outcome.out = contents(out_);
+    outcome.out = contents(out_);
     outcome.err = contents(err_);
     return outcome;
   }
@@ -129,24 +117,6 @@ class StartedProgram {
       usleep(2'000);
     }
     return true;
-  }
-  std::size_t threads() const {
-    std::error_code error;
-    const fs::directory_iterator tasks("/proc/" + std::to_string(pid_) + "/task", error);
-    return error ? 0 : static_cast<std::size_t>(std::distance(begin(tasks), end(tasks)));
-  }
-  std::size_t open_files() const {
-    std::error_code error;
-    const fs::directory_iterator files("/proc/" + std::to_string(pid_) + "/fd", error);
-    return error ? 0 : static_cast<std::size_t>(std::distance(begin(files), end(files)));
-  }
-  std::size_t resident_kilobytes() const {
-    std::ifstream status("/proc/" + std::to_string(pid_) + "/status");
-    for (std::string word; status >> word;) {
-      std::size_t size = 0;
-      if (word == "VmRSS:" && status >> size) return size;
-    }
-    return 0;
   }
   // Returns the program's child processes, excluding zombies.
   std::vector<pid_t> children() const {
@@ -170,7 +140,6 @@ class StartedProgram {
 
  private:
   std::string out_, err_;
-  bool device_ = false;
   pid_t pid_ = -1;
   bool ended_ = false;
 };
@@ -178,30 +147,6 @@ class StartedProgram {
 inline Outcome run_program(const Sandbox& sandbox, const std::vector<std::string>& arguments,
                            const std::string& search_path = {}) {
   return StartedProgram(sandbox, arguments, search_path).wait();
-}
-
-// Runs the program with a pseudo-terminal as stdout and returns its output.
-inline std::string shown_on_terminal(const Sandbox& sandbox,
-                                     const std::vector<std::string>& arguments) {
-  const int screen = posix_openpt(O_RDWR | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
-  if (screen < 0 || grantpt(screen) != 0 || unlockpt(screen) != 0) return "no terminal";
-  const std::string terminal = ptsname(screen);
-  // Keep the terminal open, so that buffered output survives the program's exit.
-  const int held = open(terminal.c_str(), O_RDWR | O_NOCTTY | O_CLOEXEC);
-  std::string shown;
-  const auto look = [&] {
-    char buffer[4096];
-    for (ssize_t n = 0; (n = read(screen, buffer, sizeof buffer)) > 0;) {
-      shown.append(buffer, static_cast<std::size_t>(n));
-    }
-    return false;
-  };
-  StartedProgram program(sandbox, arguments, {}, terminal);
-  program.reaches(look);
-  look();
-  close(held);
-  close(screen);
-  return shown;
 }
 
 inline std::string catalogue(const std::string& name) {

@@ -1,0 +1,69 @@
+"""Which files a name or a folder on the command line selects."""
+
+import shutil
+
+import pytest
+from harness.files import copy_scenario, write_lock
+from harness.program import ROOT, holdfast, read, write
+
+
+def scenarios_of(arguments):
+    return sorted(scenario["name"] for scenario in holdfast(f"run {arguments} --seeds 1").scenarios)
+
+
+def test_catalogue_name_is_used_unless_the_path_exists():
+    assert scenarios_of("gc-pause") == ["gc-pause"]
+    copy_scenario("bare-del", "gc-pause")
+    assert scenarios_of("gc-pause") == ["bare-del"]
+
+
+def test_folder_is_searched_recursively():
+    write_lock("set-nx-px", "all/one.json")
+    write_lock("set-nx-px", "all/a/b/two.json")
+    assert scenarios_of("all") == ["one", "two"]
+    assert "\nb:\n  two " in holdfast("list all").output
+
+
+def test_run_skips_reports_and_protocols_but_no_malformed_scenario():
+    write(".editor/settings.json", {})
+    copy_scenario("gc-pause", "one.json")
+    shutil.copy(ROOT / "scenarios/protocols/bare-del.json", "lock.json")
+    for _ in range(2):  # The second run sees the reports of the first.
+        assert scenarios_of(". --json copy.json") == ["gc-pause"]
+    write("typo.json", {"holdfats": 1})
+    holdfast("run .", status=2)
+
+
+def test_test_finds_only_the_projects_lock_files():
+    assert "has no lock file" in holdfast("test", status=2).text
+    write_lock("set-nx-px", "src/lock.json")
+    for folder in "node_modules", "vendor", "third_party", "env/site-packages", "venv/share", "conda/conda-meta":
+        write_lock("bare-del", f"{folder}/lock.json")
+    write("venv/pyvenv.cfg", "")
+    write("conda/conda-meta/history", "")
+    write("config.json", {"servers": {"a": {"url": "x"}}, "app": {"name": "web"}})
+    write("tsconfig.json", '{ "strict": true, }')
+    copy_scenario("gc-pause", "pause.json")
+    result = holdfast("test --max-faults 0")
+    assert len(result.searches) == 1
+    assert "Testing src/lock.json\n" in result.output and "Skipped 1 scenario" in result.text
+
+
+def test_driver_is_no_lock_file():
+    write("lock.py", "")
+    assert "lock.py is a driver" in holdfast("test lock.py", status=2).text
+
+
+@pytest.mark.parametrize("key", ["servers", "lock", "protocol", "ttl"])
+def test_lock_file_with_a_typo_is_not_skipped(key):
+    write_lock("set-nx-px")
+    write("typo.json", read("lock.json").replace(key, f"x{key}"))
+    assert f'did you mean "{key}' in holdfast("test", status=2).text
+
+
+@pytest.mark.parametrize("text", ['{ "servers": { "n1": {} } "lock": {} }', "{ servers: {}, lock: {} }",
+                                  '{ "servers": { "n1": {} }, "lokc": { "protocol": "bare-del" } }'])
+def test_damaged_lock_file_is_not_skipped(text):
+    write_lock("set-nx-px")
+    write("typo.json", text)
+    assert "typo.json:1:" in holdfast("test", status=2).text

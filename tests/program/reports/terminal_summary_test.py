@@ -1,0 +1,56 @@
+"""What `holdfast run` prints."""
+
+import contextlib
+import os
+import re
+
+from harness.files import copy_scenario
+from harness.process import finish, streams
+from harness.program import assert_golden, read_json, start, write
+
+
+def summary(arguments, status):
+    out, err = streams(f"run {arguments} --seeds 2", status=status)
+    assert err == ""
+    return out
+
+
+def write_unmet_scenario():
+    copy_scenario("gc-pause", "unmet.json")
+    write("unmet.json", read_json("unmet.json") | {"expect": {"stale-write": "violated"}})
+
+
+def test_met_expectation_names_its_reports():
+    out = summary("gc-pause", 0)
+    assert out.startswith("ok       gc-pause  sim      2 runs") and "1 of 1 expectations met" in out
+    pages = re.findall("report: (.*)", out)
+    assert pages == ["reports-out/gc-pause-sim-seed-1.html", "reports-out/index.html"]
+    assert all(map(os.path.exists, pages))
+
+
+def test_each_scenario_has_one_line_and_only_failures_have_details():
+    write_unmet_scenario()
+    lines, details = summary("unmet.json gc-pause-fenced", 1).split("\n\n", 1)
+    assert re.fullmatch("NOT MET  gc-pause .*\nok       gc-pause-fenced .*", lines)
+    assert_golden("unmet-expectation", re.sub(r",? \d+ runs| in \d+ of \d+", "", details))
+
+
+def test_explanation_names_the_unexpected_violation():
+    write_unmet_scenario()
+    out = summary("unmet.json --explain", 1)
+    assert "NOT MET" in out and "unexpected violation: mutual-exclusion" in out
+
+
+def test_explanation_is_wrapped_to_the_width_of_the_terminal():
+    def line_count(columns):
+        os.environ["COLUMNS"] = str(columns)
+        screen, terminal = os.openpty()
+        lines = []
+        with start("run", "gc-pause", "--seeds=1", "--explain", stdout=terminal) as run:
+            os.close(terminal)
+            with open(screen) as shown, contextlib.suppress(OSError):  # A closed terminal reads as an error.
+                lines.extend(shown)
+            finish(run, 0)
+        return len(lines)
+
+    assert line_count(70) > line_count(200) > 0
