@@ -92,11 +92,11 @@ part_fast() {
   [ "${#filter[@]}" -eq 0 ] || { run_filtered 'unit|live' "$fast"; return; }
   quietly ctest --test-dir build/release --show-only  # Two ctests must not discover the tests at once.
 
-  # Live tests mostly wait, so the simulated ones run beside them with the lowest priority. Unlike `&`,
-  # a pipeline lets Ctrl-C reach both.
+  # Live tests mostly wait, so the simulated ones run beside them with a lower priority. With the lowest,
+  # they would starve on a busy machine. Unlike `&`, a pipeline lets Ctrl-C reach both.
   {
     {
-      renice -n 19 -p "$BASHPID" >/dev/null
+      renice -n 5 -p "$BASHPID" >/dev/null
       run_pytest simulated "$fast and not live" --dist loadfile || status=1  # The tests of a file share searches.
       run_tests release unit && exit "$status"
     } >&3 | {

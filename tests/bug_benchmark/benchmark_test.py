@@ -9,6 +9,7 @@ import unittest
 from unittest import mock
 
 import planted
+import pytest
 import tables
 from entries import Decision, Entry, Error, Library, entry_folders, read_entry
 from harness.program import PROGRAM, read_json
@@ -150,6 +151,7 @@ class RealProgram(unittest.TestCase):
         with mock.patch("program.timed", side_effect=AssertionError):
             self.assertEqual(search("bare-del"), first)
 
+    @pytest.mark.long
     def test_written_baseline_judges_as_the_one_that_holdfast_records(self):
         def lock_file(name, fencing):
             file = self.folder / f"{name}.json"

@@ -1,6 +1,5 @@
 """Applications in a container with one user or a read-only /tmp."""
 
-import json
 import subprocess
 import tempfile
 
@@ -13,7 +12,7 @@ def run_inside(setup, **keys):
     if subprocess.call(["unshare", "-rm", "true"]) != 0:
         pytest.skip("needs namespaces")
     scenario = {"servers": {"n1": {}}, "clients": {"A": shell("echo job")}, "app": {"job": "(job)"}, **keys}
-    write("app.json", json.dumps(scenario))
+    write("app.json", scenario)
     command = ["unshare", "-rm", "sh", "-c", f'{setup} "$@"', "sh", PROGRAM, "run", "app.json"]
     with tempfile.TemporaryDirectory(dir="/dev/shm") as out:
         result = subprocess.run([*command, "--allow-exec", "--seeds=1", "--out", out], text=True,

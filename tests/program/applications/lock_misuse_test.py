@@ -5,7 +5,7 @@ import textwrap
 
 import pytest
 from harness.applications import BUY, COUNTS_MATCH, STEPS, SYSTEM_PATH, python, run_app, shell, web
-from harness.program import holdfast, write
+from harness.program import assert_golden, holdfast, write
 
 pytestmark = pytest.mark.applications
 
@@ -41,7 +41,7 @@ def test_failed_check_without_a_gap_gets_no_remedy():
     script = "redis-cli GET n; redis-cli SET n 1; redis-cli DEL n; echo job"
     result = run_app(1, {"A": shell(script), "B": shell(script, start="1s")}, {"job": "job", "check": ["echo", "0"]})
     assert re.search(r"bug \(race\).* A SET n 1.* B SET n 1", result.text)
-    assert "remedy: No remedy is proven." in result.text
+    assert_golden("no_proven_remedy", result.paragraph("remedy:"))
 
 
 def test_slow_dependency_is_a_bug_unless_it_has_a_timeout_or_the_data():

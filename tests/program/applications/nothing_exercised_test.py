@@ -4,7 +4,7 @@ import re
 
 import pytest
 from harness.applications import BUY, COUNTS_MATCH, COUNT_FOR_USER, SYSTEM_PATH, python, run_app, search_app, shell, web
-from harness.program import holdfast, write
+from harness.program import assert_golden, holdfast, write
 
 pytestmark = pytest.mark.applications
 SELL = """
@@ -47,7 +47,7 @@ def test_changes_count_however_they_are_made_and_read():
 def test_script_must_finish():
     script = python("import time, urllib.request as u; u.urlopen('http://shop', b''); time.sleep(9)")
     clients = {"shop": web("return 200, str(store.incr('n'))"), "user": script}
-    assert "had not finished" in search_app(2, clients, {"check": "return 1"}).text
+    assert_golden("script_did_not_finish", search_app(2, clients, {"check": "return 1"}).paragraph("finished"))
 
 
 def test_search_shows_the_responses_if_none_succeeds():

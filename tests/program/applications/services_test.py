@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 from harness.applications import COUNTS_MATCH, fingerprint, run_app, shell
-from harness.program import write
+from harness.program import assert_golden, write
 
 pytestmark = pytest.mark.applications
 
@@ -52,7 +52,7 @@ def test_time_of_day_is_simulated():
 def test_check_must_not_read_the_unused_simulated_server():
     result = run_app(2, {"A": shell("redis-cli -h store incr n; echo job")},
                      {"job": "job", "check": COUNTS_MATCH}, services={"store": server()})
-    assert "which no program uses" in result.text
+    assert_golden("check_reads_unused_server", result.output)
 
 
 def test_variable_may_be_empty():

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 from harness.applications import BUY, COUNTS_MATCH, JOB, SYSTEM_PATH, run_app, search_app, shell, write_app
-from harness.program import holdfast, write
+from harness.program import assert_golden, holdfast, write
 
 pytestmark = pytest.mark.applications
 
@@ -51,14 +51,14 @@ def test_set_up_fills_redis_before_each_run():
 
 def test_error_reply_to_the_set_up_stops_the_test():
     app = {"job": "(job)", "setup": ["redis-cli", "HSET", "stock", "3"]}
-    assert "HSET -> ERR wrong number of arguments" in search_app(3, {"A": shell("echo job")}, app).text
+    assert_golden("set_up_got_an_error", search_app(3, {"A": shell("echo job")}, app).paragraph("HSET"))
 
 
 def test_set_up_runs_in_the_folder_of_its_file():
     write_app({"A": shell("echo job $(redis-cli GET n)")}, {"job": "(job) 7", "setup": ["sh", "fill.sh"]})
     Path("sub").mkdir()
     write("sub/fill.sh", "redis-cli SET n 7")
-    Path("app.json").rename(Path("sub/app.json"))
+    Path("app.json").rename("sub/app.json")
     holdfast("run sub/app.json --allow-exec", env=SYSTEM_PATH)
 
 

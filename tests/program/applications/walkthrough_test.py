@@ -7,13 +7,15 @@ from pathlib import Path
 
 import pytest
 from harness.applications import SYSTEM_PATH
-from harness.program import ROOT, holdfast, read, wait_until, write
+from harness.program import ROOT, assert_golden, holdfast, read, wait_until, write
 
 
 def test_starter_is_red_and_then_green():
     holdfast("new --app", env=SYSTEM_PATH)
     write("myapp.json", read("myapp.json").replace('"5s"', '"2s"'))
-    assert "BUG: no-lock causes a repeated task" in holdfast("test --budget=2runs", status=1, env=SYSTEM_PATH).text
+    broken = holdfast("test --budget=2runs", status=1, env=SYSTEM_PATH)
+    assert "no-lock" in broken.bugs
+    assert_golden("application_starter_bug", broken.paragraph("BUG:").splitlines()[0])
     code = Path("myapp.py")
     code.write_text(code.read_text().replace('not client.get(f"sent:{second}")', "client.setnx(second, 1)"))
     holdfast("test", env=SYSTEM_PATH)

@@ -1,7 +1,7 @@
 """The blocking holdfast::Lock under the simulation runtime."""
 
 import pytest
-from harness.locks import THREE_MASTERS, judge, turn
+from harness.locks import THREE_MASTERS, judge, turn, works
 from harness.starters import Starter
 
 SENTINEL = {"n1": {"sentinels": 3, "down_after": "1s"}, "n1r": {"replica_of": "n1"}}
@@ -24,7 +24,7 @@ def test_holder_renews_and_then_loses_its_lock_in_a_pause():
 
 def test_waiting_thread_gets_the_lock_promptly():
     # A turn takes 1 ms of work and two round trips. A waiter that wakes 20 ms late misses the limit.
-    steps = [{"repeat": 10, "steps": turn("1ms", "8s", {"work": "1ms"})}]
+    steps = [{"repeat": 10, "steps": works("1ms", "1ms", "8s")}]
     check("run --seeds 3", clients={"A": steps, **{name: {"process": "A", "steps": steps} for name in "BCD"}},
           requires=[f"{name} released at least 10 times before 200ms" for name in "ABCD"])
 

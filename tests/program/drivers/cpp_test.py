@@ -27,7 +27,9 @@ def apply_remedy(starter, file=None):
 
 
 def test_starter_is_red_at_its_delete_and_green_after_the_remedy(starter):
-    assert re.search(r'(?s)BUG: deleted-by-non-owner.*mylock.cc:\d+ in unlock\n +\| return command\("DEL.*in one script', starter.check("test --faults pause", 1).output)
+    result = starter.check("test --faults pause", 1)
+    assert "deleted-by-non-owner" in result.bugs
+    assert re.search(r'(?s)mylock.cc:\d+ in unlock\n +\| return command\("DEL.*in one script', result.output)
     apply_remedy(starter)
     starter.check("test --faults pause", 0)
 
@@ -51,7 +53,7 @@ def test_program_is_reused_until_a_header_changes(starter):
 
 def bash(command, status=0):
     result = subprocess.run(command, shell=True, text=True, capture_output=True)
-    assert result.returncode == status
+    assert result.returncode == status, result.stdout + result.stderr
     return result.stdout
 
 

@@ -32,7 +32,7 @@ def start_with(package, autoloader, tree):
 
 
 def test_predis_lock_with_a_callback_goes_from_red_to_green():
-    starter = start_with("predis/predis", "Predis", {"src/Mutex.php": """<?php namespace App;
+    starter = start_with("predis/predis", "Predis", {"src/Mutex.php": r"""<?php namespace App;
             class Mutex {
                 function __construct(private $redis, private $key) {}
                 function withLock($ttl, $body) {

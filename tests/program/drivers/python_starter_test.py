@@ -81,15 +81,15 @@ def test_no_run_repeats_the_clients_lazy_set_up(starter):
 
 
 def test_warm_up_does_not_call_a_patch_of_the_client(starter):
-    starter.edit("import redis\n", "import redis\ncalls, plain_set = [], redis.Redis.set\n"
-                                   "redis.Redis.set = lambda *a, **k: calls.append(print('calls so far:', len(calls))) or plain_set(*a, **k)\n")
+    starter.edit("import redis\n", "import redis\ncalls, plain_set = [], redis.Redis.set\n" +
+                 "redis.Redis.set = lambda *a, **k: calls.append(print('calls so far:', len(calls))) or plain_set(*a, **k)\n")
     assert "A: calls so far: 0" in starter.check("run --seeds 1 --trace", 0, clients=CRASH["clients"]).output
 
 
 def test_search_stops_at_the_first_bug_with_any_number_of_jobs(starter):
     texts = []
     for jobs in (1, 3):
-        shutil.rmtree(Path("mylock.findings"), ignore_errors=True)
+        shutil.rmtree("mylock.findings", ignore_errors=True)
         texts.append(starter.check(f"test --fail-fast --jobs {jobs}", 1).output)
     first, second = (re.sub(r"(?m)^run \d+ of .*\n|^(shrinking|explaining|replaying|Starting|\S+ took) .*\n", "",
                             text) for text in texts)

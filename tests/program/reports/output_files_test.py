@@ -66,6 +66,7 @@ def replays(output):
     return [shlex.split(words) for words in re.findall(r"replay +holdfast test (.*)", output)]
 
 
+@pytest.mark.long
 def test_each_file_gets_its_own_reports_and_replay():
     write_all(BARE_DEL)
     for options in ([], ["--save-in=saved"]):
@@ -80,6 +81,7 @@ def test_each_file_gets_its_own_reports_and_replay():
         assert sorted(tested) == sorted(NAMES)
 
 
+@pytest.mark.long
 def test_each_file_gets_its_own_baseline():
     for name in ("a/lock", "b/lock", "-x", "锁" * 83, "锁" * 82 + "钥"):
         write(name + ".json", CORRECT)

@@ -4,8 +4,8 @@ import re
 from pathlib import Path
 
 import pytest
-from harness.locks import explain, protocol, turn
-from harness.program import SCENARIOS, holdfast, read, read_json, write
+from harness.locks import explain, protocol, turn, works
+from harness.program import SCENARIOS, assert_golden, holdfast, read, read_json, write
 
 INCIDENTS = SCENARIOS / "incidents"
 
@@ -28,11 +28,9 @@ def test_each_demonstrated_fix_reads_as_a_success():
 def test_watchdog_that_stops_after_an_error_is_told_to_go_on():
     renew = {"send": ["PEXPIRE", "$key", "$lease_ms"], "expect": 1}
     result = explain(protocol(claim="none", renew=[renew], every="600ms", renew_after_error=False),
-                     clients={"A": turn("0s", "0s", {"work": "4s"}), "B": turn("1s")},
+                     clients={"A": works("4s", "0s", "0s"), "B": turn("1s")},
                      faults=[{"error": "n1", "client": "A", "text": "BUSY", "at": "500ms", "for": "200ms"}])
-    assert "remedy Keep renewing after an error" in result.text
-    assert "renew after errors (renew_after_error: true): prevents it" in result.text
-    assert not re.search(r"Redlock \([^)]*\): prevents", result.text)
+    assert_golden("remedy_for_a_watchdog_that_stops", result.paragraph("^remedy"))
 
 
 @pytest.mark.long

@@ -2,11 +2,10 @@
 
 import re
 
+import pytest
 from harness.locks import assert_bug, assert_label, driver, explain, home_made, run, search, turn, works
 from harness.program import LOCKS
 
-LATE_RELEASE = {"A": try_once("0s", {"work": "3s"}), "B": try_once("2500ms", {"work": "1s"}),
-                "C": try_once("3200ms", {"work": "100ms"})}
 DRIVER = LOCKS / "hard_to_explain.py"
 
 
@@ -21,13 +20,16 @@ def line_of(code):
 
 
 def test_line_is_found_in_an_async_generator():
-    result = explain(driver("hard_to_explain", design="async_with"), clients=LATE_RELEASE)
+    clients = {"A": try_once("0s", {"work": "3s"}), "B": try_once("2500ms", {"work": "1s"}),
+               "C": try_once("3200ms", {"work": "100ms"})}
+    result = explain(driver("hard_to_explain", design="async_with"), clients=clients)
     line = line_of("async_client.delete")
     assert f"{line} in guard" in result.text
     assert re.search(rf"> 3.00\d s DEL job -> 1; deleted B's key \({line}\)", result.text)
     assert f"({line_of('async_client.set')})" in result.text
 
 
+@pytest.mark.long
 def test_run_says_which_callers_share_a_process():
     result = search(driver("hard_to_explain", design="token_per_process"))
     assert result.bugs == {"shared-token"}
@@ -49,6 +51,7 @@ def test_call_that_sent_nothing_shows_the_earlier_failure():
     assert not run(home_made(""), **scenario).bugs
 
 
+@pytest.mark.long
 def test_command_of_a_background_thread_is_not_blamed_on_the_call():
     result = search(home_made("early-watchdog", watchdog=True), "--faults crash")
     assert re.search(r"> [\d.]+ s PEXPIRE .* in another thread.* Start the watchdog only after", result.text)

@@ -2,6 +2,7 @@
 
 import pytest
 from harness.locks import assert_passes, judge, plain, run, turn
+from harness.program import assert_golden
 
 LOGINS = ("redis://app:secret@", "redis://:secret@")
 
@@ -13,7 +14,7 @@ def test_any_credentials_are_accepted(url):
 
 def test_tls_handshake_is_named():
     result = judge("test", plain(url="rediss://"), status=3)
-    assert "began a TLS handshake" in result.text
+    assert_golden("tls_handshake", result.paragraph("TLS"))
 
 
 @pytest.mark.live

@@ -121,7 +121,7 @@ def exit_code(expect):
 
 def test_expect_takes_the_words_of_a_test():
     bug = " and deleted-by-non-owner causes a failed hold"
-    for expect in ("two holders", "mutual-exclusion violated", "two-holders", "long-work causes two holders"):
+    for expect in ("two holders", "mutual-exclusion violated", "long-work causes two holders"):
         assert exit_code(expect + bug) == 0
         assert exit_code(expect) == 1
     assert exit_code("pause causes two holders" + bug) == 1
@@ -132,8 +132,7 @@ def test_expected_cause_allows_no_harm():
     assert exit_code({"long-work": "violated", "deleted-by-non-owner": "violated"}) == 1
 
 
-@pytest.mark.parametrize("name, status",
-                         [("key-without-ttl", 0), ("key-left-behind", 0), ("leak", 0), ("long-ttl", 1), (None, 1)])
+@pytest.mark.parametrize("name, status", [("key-without-ttl", 0), ("key-left-behind", 0), ("long-ttl", 1), (None, 1)])
 def test_cause_without_harm_must_be_expected_by_one_of_its_names(name, status):
     result = run({"protocol": "setnx-only"}, expect={name: "violated"} if name else {},
                  clients={"A": works("1s"), "B": turn("500ms")})

@@ -4,7 +4,7 @@ import re
 
 import pytest
 from harness.locks import works
-from harness.program import LOCKS, SCENARIOS, holdfast, run_scenario, write
+from harness.program import LOCKS, SCENARIOS, assert_golden, holdfast, run_scenario, write
 
 WITH_REPLICA = {"servers": {"n1": {}, "r1": {"replica_of": "n1"}}}
 LONG_LEASE = {"lock": {"ttl": "60s", "watchdog": False, "request_timeout": "300ms"}}
@@ -46,7 +46,7 @@ def test_driver_looks_up_the_moved_name():
                    {"crash": "B", "at": "1s", "restart_after": "1s"}]}
     run_scenario(scenario | {"requires": ["A acquired", "B never acquired"]}, "--allow-exec")
     scenario["lock"]["options"] = {"stays": True}
-    assert "Stop or demote it" in run_scenario(scenario, "--allow-exec", status=1).output
+    assert_golden("remedy_for_an_old_master", run_scenario(scenario, "--allow-exec", status=1).paragraph("remedy"))
 
     # The client that stays is refused for ever, and the other one is not affected.
     scenario["faults"][0]["old_master_demoted_after"] = "0s"

@@ -10,8 +10,10 @@ ADVICE = 'rejected DELEX, which its version (by default Redis 7.0) lacks; if you
 CLIENTS = {"A": turn(), "B": turn("200ms") + [{"sleep": "1s"}]}
 
 
-@pytest.mark.parametrize("command, release, status", [("test --max-faults 0", "DELEX?", 0), ("run --seeds 1", "DELEX?", 0),
-                                                      ("test", "DELEX", 3)])
+@pytest.mark.parametrize("command, release, status",
+                         [pytest.param("test --max-faults 0", "DELEX?", 0, marks=pytest.mark.long),
+                          ("run --seeds 1", "DELEX?", 0),
+                          ("test", "DELEX", 3)])
 def test_newer_command_is_named_after_a_pass_and_after_an_error(command, release, status):
     result = judge(command, plain(wait="once", release=release), status=status)
     assert ADVICE in result.text

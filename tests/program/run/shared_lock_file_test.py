@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from harness.program import holdfast, read, write
+from harness.program import assert_golden, holdfast, read, write
 
 LOCK = {"servers": {"n1": {}}, "lock": {"ttl": "2s", "watchdog": False}}
 TURN = [{"acquire": "job", "wait": "3ttl"}, {"work": "1.5ttl"}, {"release": "job"}]
@@ -39,22 +39,15 @@ def test_expected_harm_hides_no_bug(project):
 
 def test_errors_name_their_fix(project):
     write("both.json", SCENARIO | LOCK | {"lock_file": "lock.json"})
-    for command, fix in {
-        "run both.json": "comes from the lock file lock.json; remove it here",
-        "run suite --set lock.ttl=2ttl": "write a time such as 10s",
-        "run suite --set until=1mttl": "must be a duration",
-        "run suite --set until=30000000ttl": "is too long",
-        "run suite --set servers.n1.maxmemory-policy=x": '"evict"',
-        "run suite --live": "--world live",
-        "run clock-drift": 'did you mean "clocks"',
-        "run gc-pause --set lock.driver=mylock.py": "--set lock_file=FILE",
-        "test suite/a.json": "holdfast run",
-    }.items():
-        assert fix in holdfast(command, status=2).output
+    commands = ["run both.json", "run suite --set lock.ttl=2ttl", "run suite --set until=1mttl",
+                "run suite --set until=30000000ttl", "run suite --set servers.n1.maxmemory-policy=x", "run suite --live",
+                "run clock-drift", "run gc-pause --set lock.driver=mylock.py", "test suite/a.json"]
+    assert_golden("shared_lock_file_mistakes", "".join(holdfast(one, status=2).output for one in commands))
 
 
 def test_tokens_that_no_resource_checks_get_a_warning(project):
-    assert "ignores the lock's fencing tokens" in holdfast("run suite --set lock.fencing=true --set guarded.x={}").output
+    assert_golden("unchecked_fencing_tokens",
+                  holdfast("run suite --set lock.fencing=true --set guarded.x={}").paragraph("warning"))
 
 
 def test_stranger_cannot_read_other_files(project):

@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from harness.program import holdfast, run_scenario, write
+from harness.program import assert_golden, holdfast, run_scenario, write
 
 LOCK = {"servers": {"n1": {}}, "lock": {"ttl": "2s", "watchdog": False}, "seeds": 6}
 # A's key blocks B for about 1.5 s after the crash.
@@ -13,15 +13,10 @@ HOLDER_DIES = {"clients": {"A": [{"acquire": "k"}, {"work": "1s"}, {"release": "
 TOO_LONG = r'unused for 1\.\d+ s \(seed \d\), but "max_unused" is 1 s'
 
 
-@pytest.mark.parametrize("keys, error", [({"work": "0.5ttl"}, "must not change with the TTL"),
-                                         ({"work": "10us"}, "1ms or longer"),
-                                         ({"survives": ["pause"]}, "must be an object"),
-                                         ({"survives": {"pause": "1ttl"}}, "must not change with the TTL"),
-                                         ({"survives": {"pause": "0s"}}, "longer than 0s"),
-                                         ({"survives": {"pause": False}}, "must be true or a duration"),
-                                         ({"app": {}, "max_unused": "1s"}, "does not apply to an application")])
-def test_invalid_values_are_errors(keys, error):
-    assert error in run_scenario(LOCK | keys, status=2).output
+def test_invalid_values_are_errors():
+    mistakes = [{"work": "0.5ttl"}, {"work": "10us"}, {"survives": ["pause"]}, {"app": {}, "max_unused": "1s"},
+                *({"survives": {"pause": size}} for size in ("1ttl", "0s", False))]
+    assert_golden("requirement_mistakes", "".join(run_scenario(LOCK | keys, status=2).output for keys in mistakes))
 
 
 def test_default_clients_do_the_job():

@@ -6,6 +6,7 @@ import pytest
 from harness.locks import SET, THREE_MASTERS, assert_bug, driver, flawed, home_made, judge, protocol, search, service
 
 
+@pytest.mark.long
 def test_deadline_of_an_extension_is_followed_to_its_harm():
     assert_bug(search(driver("one_mistake", mistake="extends-from-reply"), "--faults pause"), "wrong-deadline")
 
@@ -20,6 +21,7 @@ def test_each_key_is_evicted_alone():
     assert_bug(search(driver("receipt_key"), "--faults evict"), "deleted-by-non-owner")
 
 
+@pytest.mark.long
 def test_minority_replies_with_errors():
     result = search(flawed(mistake="error-fails-attempt"), "--faults error", servers=THREE_MASTERS)
     assert_bug(result, "progress", "n3")
@@ -38,6 +40,7 @@ def test_lead_of_a_random_run_can_be_replayed():
     assert_bug(result, "key-without-ttl")
 
 
+@pytest.mark.long
 def test_command_on_an_error_path_is_a_site():
     result = search(flawed(mistake="cleans-up-by-get-then-del"), "--faults drop_reply,pause")
     assert_bug(result, "deleted-by-non-owner-in-acquire")
@@ -60,6 +63,7 @@ def test_stall_is_confirmed_within_the_fault_filter():
     assert_one_bug(search(service("busy-after-loss"), "--faults pause"), "a stuck lock")
 
 
+@pytest.mark.long
 def test_search_goes_on_until_it_can_name_the_cause():
     result = search(home_made("setnx-then-expire"), "--faults pause,crash")
     assert result.bugs == {"key-without-ttl"}

@@ -4,10 +4,11 @@ import re
 
 import pytest
 from harness.locks import ONE_SERVER, driver, judge, plain, search, service, shared_state
-from harness.program import holdfast, read, read_json
+from harness.program import assert_golden, holdfast, read, read_json
 from harness.tables import measure
 
 
+@pytest.mark.long
 def test_servers_may_have_the_names_of_clients():
     runs = []
     for names in (["n1", "n2", "n3"], ["A", "B", "C"]):
@@ -36,7 +37,8 @@ def test_race_of_a_large_semaphore_is_found(permits, keys):
 
 
 def test_lock_beyond_a_limit_is_an_error():
-    assert "at most 10" in judge("test", {"protocol": "semaphore-count-then-add", "permits": 11}, status=2).output
+    assert_golden("too_many_permits",
+                  judge("test", {"protocol": "semaphore-count-then-add", "permits": 11}, status=2).paragraph("permits"))
     assert "from 10ms" in judge("test", {"protocol": "set-nx-px", "ttl": "9ms"}, status=2).output
 
 

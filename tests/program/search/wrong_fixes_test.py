@@ -22,30 +22,31 @@ def renewing(*steps):
 
 
 FIXES = {
-    "release_that_compares_in_a_second_command": ("deleted-by-non-owner", protocol(release=[DEL]),
-                                                  protocol(release=[COMPARE, DEL]),
-                                                  protocol(release=[DELETE])),
-    "ttl_that_is_set_in_a_second_command": ("key-without-ttl", protocol(acquire=[set_with()]),
-                                            protocol(acquire=[set_with(), PEXPIRE]),
-                                            protocol()),
-    "acquire_that_looks_before_it_overwrites": ("overwritten-by-non-owner-in-acquire", protocol(acquire=[OVERWRITE]),
-                                                protocol(acquire=[IS_FREE, OVERWRITE]), protocol()),
-    "renewal_that_overwrites_only_an_existing_key": ("overwritten-by-non-owner", renewing(OVERWRITE), renewing(OVERWRITE | {"send": OVERWRITE["send"] + ["XX"]}), renewing(RENEW)),
-    "ttl_that_is_still_too_short": ("short-ttl", protocol(acquire=[set_with("PX", "200")]),
-                                    protocol(acquire=[set_with("PX", "1700")]),
-                                    protocol()),
-    "ttl_that_is_corrected_in_a_second_command": ("long-ttl", protocol(acquire=[set_with("EX", "$lease_ms")]),
-                                                  protocol(acquire=[set_with("EX", "$lease_ms"), PEXPIRE]), protocol()),
-    "deadline_that_only_rejects_a_very_late_reply": ("wrong-deadline", protocol(claim="deadline_from_reply"),
-                                                     protocol(claim="deadline_from_reply", check_elapsed=True),
-                                                     protocol(claim="deadline", check_elapsed=True)),
-    "fix_does_not_count_if_the_key_cannot_be_followed": ("deleted-by-non-owner", protocol(release=[DEL]),
-                                                         protocol(release=[COMPARE, DEL], stored_at="other:$key"),
-                                                         protocol()),
+    "release_that_compares_in_a_second_command": (
+        "deleted-by-non-owner", protocol(release=[DEL]), protocol(release=[COMPARE, DEL]), protocol(release=[DELETE])),
+    "ttl_that_is_set_in_a_second_command": (
+        "key-without-ttl", protocol(acquire=[set_with()]), protocol(acquire=[set_with(), PEXPIRE]), protocol()),
+    "acquire_that_looks_before_it_overwrites": (
+        "overwritten-by-non-owner-in-acquire", protocol(acquire=[OVERWRITE]), protocol(acquire=[IS_FREE, OVERWRITE]),
+        protocol()),
+    "renewal_that_overwrites_only_an_existing_key": (
+        "overwritten-by-non-owner", renewing(OVERWRITE), renewing(OVERWRITE | {"send": OVERWRITE["send"] + ["XX"]}),
+        renewing(RENEW)),
+    "ttl_that_is_still_too_short": (
+        "short-ttl", protocol(acquire=[set_with("PX", "200")]), protocol(acquire=[set_with("PX", "1700")]), protocol()),
+    "ttl_that_is_corrected_in_a_second_command": (
+        "long-ttl", protocol(acquire=[set_with("EX", "$lease_ms")]),
+        protocol(acquire=[set_with("EX", "$lease_ms"), PEXPIRE]), protocol()),
+    "deadline_that_only_rejects_a_very_late_reply": (
+        "wrong-deadline", protocol(claim="deadline_from_reply"), protocol(claim="deadline_from_reply", check_elapsed=True), protocol(claim="deadline", check_elapsed=True)),
+    "fix_does_not_count_if_the_key_cannot_be_followed": (
+        "deleted-by-non-owner", protocol(release=[DEL]), protocol(release=[COMPARE, DEL], stored_at="other:$key"),
+        protocol()),
 }
+SAMPLE = list(FIXES)[:2]  # Each fix takes three whole searches.
 
 
-@pytest.mark.parametrize("name", FIXES)
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[] if name in SAMPLE else pytest.mark.long) for name in FIXES])
 def test_only_the_right_fix_passes(name):
     cause, broken, wrong_fix, right_fix = FIXES[name]
     for lock, status in ((broken, 1), (wrong_fix, 1), (right_fix, 0)):

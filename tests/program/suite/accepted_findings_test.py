@@ -2,8 +2,9 @@
 
 from pathlib import Path
 
+import pytest
 from harness.locks import home_made, judge, protocol, search, turn, works
-from harness.program import LOCKS, holdfast, read, write
+from harness.program import LOCKS, assert_golden, holdfast, read, write
 from harness.tables import PLAIN
 
 RACE = "deleted-by-non-owner causes two holders (release DEL)"
@@ -13,6 +14,7 @@ def ids(result):
     return sorted(one["id"] for one in result.findings if one["label"] == "bug")
 
 
+@pytest.mark.long
 def test_accepted_id_survives_moved_lines():
     assert ids(search(home_made("get-then-del"), "--faults pause")) == [RACE]
     moved = Path.cwd() / "moved.py"
@@ -34,7 +36,7 @@ def test_accepted_id_covers_no_other_mistake_at_its_command():
 def test_accepted_name_covers_no_form_without_a_fault():
     result = search(home_made("bare-del"), "--faults pause", accept={"deleted-by-non-owner": "known"})
     assert (result.status, ids(result)) == (1, [RACE.replace(")", "; no fault)")])
-    assert "does not cover" in result.text
+    assert_golden("accept_is_too_narrow", result.paragraph("not cover"))
 
 
 def test_ids_of_a_whole_search_make_it_pass():
@@ -43,6 +45,7 @@ def test_ids_of_a_whole_search_make_it_pass():
     judge("test", {"protocol": "bare-del"}, accept=dict.fromkeys(printed, "known"), status=0)
 
 
+@pytest.mark.long
 def test_two_mistakes_with_the_same_harm_are_two_findings():
     clients = {"A": turn("0s", "0s", {"work": "3s"}, {"extend": "job"}) + turn("20s", "0s"),
                "B": works("3s", "4s") + turn("30s", "0s")}
@@ -53,5 +56,5 @@ def test_two_mistakes_with_the_same_harm_are_two_findings():
 
 def test_filtered_test_does_not_advise_to_remove_an_accepted_bug():
     write("mylock.json", PLAIN | {"accept": {"deleted-by-non-owner": "Known."}})
-    assert "you can remove it" in holdfast("test").output
+    assert_golden("accepted_bug_is_gone", holdfast("test").paragraph("remove"))
     assert "you can remove it" not in holdfast("test --faults crash").output

@@ -5,6 +5,7 @@ import shutil
 from pathlib import Path
 from xml.etree import ElementTree
 
+import pytest
 from harness.program import holdfast, read, read_json, write
 from harness.tables import BASELINE, FENCED, PLAIN, REPLICATED, assert_worse, record, rows_that_are, table, with_lock
 
@@ -18,7 +19,7 @@ def test_harm_fails_only_against_a_baseline():
 def test_better_result_and_new_row_pass():
     record(with_lock(FENCED, fencing=False))
     write("mylock.json", FENCED | {"servers": REPLICATED})
-    result = holdfast("test")
+    result = holdfast("test --row all")
     assert re.search(r"\neviction +no +data damaged -> protected .* better\n", result.output)
     assert "Not yet in the baseline: failover, split brain and name moves.\nRecord the new results" in result.output
 
@@ -45,6 +46,7 @@ def test_filter_compares_only_its_own_rows():
     holdfast("test --faults pause", status=1)
 
 
+@pytest.mark.long
 def test_row_with_filtered_runs_does_not_count_as_better():
     # A minority also fails in other ways than by a crash, and these runs cannot rule out their harm.
     record({"servers": {"n1": {}, "n2": {}, "n3": {}}, "lock": {"algorithm": "redlock", "ttl": "2s"}})
@@ -58,7 +60,7 @@ def test_every_resource_needs_its_fencing():
     assert table()["pause"]["data"] == "protected"
     for name, resource in guarded.items():
         assert_worse(FENCED | {"guarded": guarded | {name: resource | {"fencing": False}}}, "pause",
-                     f"guarded.{name}.fencing: true -> false", options=["--faults", "pause"])
+                     f"guarded.{name}.fencing: true -> false")
         holdfast("run reports-out/test/mylock.evidence/pause.json")
 
 
@@ -71,7 +73,7 @@ def test_much_shorter_ttl_hides_no_stall():
 def test_failure_names_a_changed_version():
     record(FENCED)
     edit_baseline(lambda file: file["versions"].update(Holdfast="0.0.1"))
-    holdfast("test")
+    holdfast("test --row pause")
     assert_worse(with_lock(FENCED, fencing=False) | {"servers": {"n1": {"version": "7.2"}}}, "pause",
                  'Holdfast: "0.0.1" -> ', '"Redis 8.0" -> "Redis 7.2"')
 
@@ -90,7 +92,7 @@ def test_reports_show_a_worse_row():
     record(FENCED)
     result = assert_worse(with_lock(FENCED, fencing=False), "pause", options=["--row", "all"])
     replay = re.search(r"replay +holdfast (.*)", result.output)[1]
-    shutil.rmtree(Path("reports-out"))  # As on another machine than that of the log.
+    shutil.rmtree("reports-out")  # As on another machine than that of the log.
     assert "a lost update" in holdfast(replay, status=1).output
     holdfast("test", status=1)
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from harness.locks import CORRECT
-from harness.program import holdfast, read, read_json, start, write
+from harness.program import assert_golden, holdfast, read, read_json, start, write
 from harness.tables import BASELINE, FENCED, PLAIN, record, with_lock
 
 
@@ -16,7 +16,7 @@ def test_update_is_repeatable_and_folders_skip_its_files():
     record(PLAIN)
     recorded = read(BASELINE)
     assert '\n    "eviction": { "one_holder": false, "data": "damaged", "unused": "' in recorded
-    assert "No result is worse" in holdfast("test --update --jobs 3").output
+    assert_golden("no_worse_result", holdfast("test --update --jobs 3").paragraph("worse"))
     assert read(BASELINE) == recorded
     assert holdfast("list --files .").output == "test mylock.json\n"
     assert "1 of 1" in holdfast("run . --seeds 1").output
@@ -25,7 +25,7 @@ def test_update_is_repeatable_and_folders_skip_its_files():
 def test_update_keeps_the_baseline_of_another_tool():
     write("mylock.json", PLAIN)
     write(BASELINE, "[1]")
-    assert "did not write this file" in holdfast("test --update", status=2).output
+    assert_golden("baseline_of_another_tool", holdfast("test --update", status=2).output)
     assert read(BASELINE) == "[1]"
 
 
@@ -38,9 +38,9 @@ def test_update_accepts_a_worse_result_but_no_bug():
     assert read(BASELINE) == recorded
 
     record(broken | {"accept": {"deleted-by-non-owner": "known"}})
-    assert read_json(BASELINE)["rows"]["outage"]["one_holder"] != True
+    assert read_json(BASELINE)["rows"]["outage"]["one_holder"] is not True
     write("mylock.json", broken)
-    assert "deleted-by-non-owner" in holdfast("test", status=1).bugs
+    assert "deleted-by-non-owner" in holdfast("test --fail-fast", status=1).bugs
 
 
 def test_update_refuses_part_of_a_test():
@@ -59,7 +59,7 @@ def test_update_refuses_part_of_a_test():
 
 def test_missing_baseline_is_stated_and_fails_in_ci():
     write("mylock.json", PLAIN)
-    assert "Nothing was compared" in holdfast("test").output
+    assert_golden("no_baseline", holdfast("test").paragraph("compared"))
     os.environ["CI"] = "true"
     holdfast("test", status=1)
     for report in "junit.xml", "report.md", "annotations.txt", "index.html":
@@ -88,10 +88,11 @@ def test_random_runs_do_not_enter_the_table():
 
 def test_renamed_lock_file_does_not_lose_its_baseline():
     record(PLAIN)
-    Path("mylock.json").rename(Path("renamed.json"))
-    assert "rename the baseline to renamed.baseline.json" in holdfast("test renamed.json", status=2).output
+    Path("mylock.json").rename("renamed.json")
+    assert_golden("baseline_of_renamed_file", holdfast("test renamed.json", status=2).output)
 
 
+@pytest.mark.long
 def test_merge_compares_and_records_the_whole_table():
     record(FENCED)
     recorded = read(BASELINE)
@@ -101,7 +102,7 @@ def test_merge_compares_and_records_the_whole_table():
         holdfast("test --shard", shard)
     assert holdfast("merge reports-out", status=1).output == whole.output
 
-    assert "pass it to holdfast merge" in holdfast("test --shard 1/2 --update", status=2).output
+    assert_golden("update_of_a_shard", holdfast("test --shard 1/2 --update", status=2).output)
     holdfast("merge reports-out --update")
     assert read(BASELINE) != recorded
     holdfast("test")
@@ -131,17 +132,17 @@ def two_baselines():
 def test_file_with_a_baseline_is_tested_whatever_its_keys(two_baselines):
     for content, status in ((CORRECT | {"faults": []}, 1), (CORRECT | {"expect": "no violation"}, 1), ({}, 2), ("", 2)):
         write("sub/a.json", content)
-        assert "sub/a.json" in holdfast("test", status=status).output
+        assert "sub/a.json" in holdfast("test --row", "power loss", status=status).output
         assert holdfast("list --files .").output == "test b.json\ntest sub/a.json\n"
 
 
 def test_baseline_without_a_lock_file_is_an_error(two_baselines):
     Path("sub/a.json").unlink()
     for command in ("test", "test --update", "list --files ."):
-        assert "sub/a.baseline.json: its lock file is missing" in holdfast(command, status=2).output
+        assert_golden("baseline_without_lock_file", holdfast(command, status=2).output)
 
 
 def test_baselines_of_other_tools_and_of_dependencies_are_ignored(two_baselines):
     write("lint.baseline.json", {"warnings": 3})
     write("vendor/c.baseline.json", read("b.baseline.json"))
-    holdfast("test")
+    holdfast("test --row eviction")

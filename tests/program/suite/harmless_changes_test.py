@@ -7,6 +7,8 @@ from harness.locks import ONE_SERVER
 from harness.program import LOCKS, holdfast, read, read_json, write
 from harness.tables import DURABLE, FIXED_LEASE, PLAIN, PROTECTED, record, table
 
+pytestmark = pytest.mark.long
+
 
 @pytest.mark.parametrize("stops", [False, True])
 def test_watchdog_and_fencing_pass(stops):
@@ -30,39 +32,32 @@ def assert_stable(lock):
     holdfast("test --row all --set network.latency.median=170us --set network.latency.p99=1ms")
 
 
-@pytest.mark.long
 def test_built_in_lock_on_sentinel():
     assert_stable(PROTECTED)
 
 
-@pytest.mark.long
 def test_built_in_redlock():
     assert_stable({"servers": {name: {} for name in "xyz"}, "lock": {"algorithm": "redlock", "ttl": "4s"}})
 
 
-@pytest.mark.long
 def test_built_in_lock_on_a_cluster():
     servers = {name: {} for name in "xyz"} | {name + "r": {"replica_of": name} for name in "xyz"}
     assert_stable({"servers": servers, "cluster": {"node_timeout": "1s"}, "lock": {"ttl": "10s"}})
     assert not table()["failover"]["one_holder"]  # The faults hit the key's shard.
 
 
-@pytest.mark.long
 def test_default_lock():
     assert_stable({"servers": ONE_SERVER, "lock": {"ttl": "10s"}})
 
 
-@pytest.mark.long
 def test_protocol():
     assert_stable(PLAIN)
 
 
-@pytest.mark.long
 def test_redis_py():
     assert_stable({"servers": ONE_SERVER, "lock": {"driver": "redis-py", "ttl": "5s"}})
 
 
-@pytest.mark.long
 def test_driver_that_waits_for_a_message():
     shutil.copy(LOCKS / "worse_rows/missed_wake_up.py", ".")
     assert_stable(read_json(LOCKS / "worse_rows/missed_wake_up.json"))

@@ -1,7 +1,8 @@
 """The job with which the table is measured."""
 
+import pytest
 from harness.locks import ONE_SERVER
-from harness.program import holdfast, read_json, write
+from harness.program import assert_golden, holdfast, read_json, write
 from harness.tables import DURABLE, FIXED_LEASE, PLAIN, assert_worse, measure, record, table, with_lock
 
 
@@ -9,6 +10,7 @@ def jobs():
     return [search["work"] for search in read_json("reports-out/test/findings.json")["searches"]]
 
 
+@pytest.mark.long
 def test_ttl_below_the_job_of_the_files_clients_fails_even_with_update():
     steps = [{"acquire": "job", "wait": "60s"}, {"read": "data"}, {"repeat": 5, "steps": [{"work": "1s"}]},
              {"write": "data"}, {"release": "job"}, {"sleep": "9s"}]
@@ -37,7 +39,7 @@ def test_job_that_is_aborted_without_a_fault_fails():
 
 
 def test_assumed_job_is_stated_and_then_kept_by_the_baseline():
-    assert "Assumed jobs of up to 5 s" in record(PLAIN).output
+    assert_golden("assumed_job", record(PLAIN).paragraph("Assumed"))
     measure(with_lock(PLAIN, ttl="1m"), "no fault")
     assert jobs() == [5]
 

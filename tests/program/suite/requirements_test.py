@@ -47,6 +47,7 @@ def assert_fixed(lock, row, setting):
     holdfast("test --row all", *shlex.split(fix))
 
 
+@pytest.mark.long
 def test_fixes_are_tested():
     assert_fixed(FIXED_LEASE | {"work": "40s"}, "no fault", "lock.ttl")
     assert_fixed(FIXED_LEASE | {"survives": {"pause": "40s"}}, "pause", "lock.ttl")

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 from harness.locks import BARE_DEL, CORRECT
-from harness.program import PROGRAM, holdfast, read, start, write
+from harness.program import PROGRAM, assert_golden, holdfast, read, start, write
 from harness.tables import FENCED, PLAIN, record, with_lock
 
 FINDING = "mylock.findings/deleted-by-non-owner.json"
@@ -56,13 +56,13 @@ def test_replay_of_a_ci_log_works_in_another_checkout():
                          cwd=runner, env=os.environ | {"CI": "true"}, text=True, capture_output=True).stdout
     shutil.rmtree(runner)
     assert replays(log) == [["my app/lock.json", *options]]
-    assert "deleted-by-non-owner" in holdfast("test", *replays(log)[0], status=1).output
+    assert "deleted-by-non-owner" in holdfast("test --fail-fast", *replays(log)[0], status=1).bugs
 
 
 def test_search_takes_the_place_of_a_missing_finding():
     write("lock.json", BARE_DEL)
     command = "test lock.findings/deleted-by-non-owner.json"
-    assert "a search of lock.json takes its place" in holdfast(command, status=1).output
+    assert_golden("missing_finding", holdfast(command, status=1).paragraph("search of"))
     assert "VIOLATED" in holdfast(command, status=1).output
     holdfast("test other.findings/deleted-by-non-owner.json", status=2)
 
@@ -76,6 +76,7 @@ def test_each_bug_is_printed_before_the_test_ends():
         assert "BUG: deleted-by-non-owner causes two holders" not in test.communicate()[0]
 
 
+@pytest.mark.long
 def test_search_that_replaces_an_outdated_finding_uses_the_baseline():
     write("mylock.json", with_lock(PLAIN, protocol="get-then-del"))
     holdfast("test --fail-fast", status=1)

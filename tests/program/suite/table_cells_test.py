@@ -4,7 +4,7 @@ import re
 
 import pytest
 from harness.program import LOCKS, holdfast, write
-from harness.tables import FENCED, FIXED_LEASE, PLAIN, REPLICATED, measure, record, table, with_lock
+from harness.tables import FENCED, FIXED_LEASE, PLAIN, REPLICATED, measure, table, with_lock
 
 WATCHDOG_DRIVER = str(LOCKS / "shared_state.py")
 
@@ -41,6 +41,7 @@ def test_reply_just_within_the_timeout_uses_up_the_lease():
     assert_tolerates(with_lock(FIXED_LEASE, ttl="10s") | {"work": "9s"}, "network delay", 1)
 
 
+@pytest.mark.long
 def test_tcp_halves_the_outage_that_a_client_without_a_timeout_tolerates():
     assert_tolerates(with_lock(FIXED_LEASE, driver="redis-py", ttl="4s") | {"work": "1s"}, "outage", 1.52)
 
@@ -100,12 +101,11 @@ def test_fault_without_an_effect_is_not_tested_and_meets_no_requirement():
 def test_tables_side_by_side_tell_a_bare_del_from_a_correct_lock():
     write("bare-del.json", with_lock(PLAIN, protocol="bare-del"))
     write("correct.json", PLAIN)
-    result = holdfast("test bare-del.json correct.json", status=1)
+    result = holdfast("test bare-del.json correct.json --row all", status=1)
     assert re.search(r"\n +bare-del.json: .* +correct.json: jobs of up to 5 s, TTL 10 s\n", result.output)
     assert re.search(r"\noutage +up to [\d.]+ s +data damaged +[\d.]+ s +bug +yes +[\d.]+ s\n", result.output)
     assert not any(row["bug"] for row in table(1).values())
 
 
 def test_lock_that_refuses_callers_keeps_the_data_safe():
-    record({"servers": REPLICATED, "lock": {"ttl": "2s", "replicas": 1}})
-    assert table()["failover"]["data"] == "safe"
+    assert measure({"servers": REPLICATED, "lock": {"ttl": "2s", "replicas": 1}}, "failover")["data"] == "safe"

@@ -19,7 +19,13 @@ def assert_guarded(edits, row, *phrases, lock=PROTECTED, options=None):
 
 
 def test_losing_fencing_fails():
-    result = assert_guarded({'"fencing": true': '"fencing": false'}, "pause", "lock.fencing: true -> false", options=[])
+    assert_guarded({'"fencing": true': '"fencing": false'}, "pause", "lock.fencing: true -> false")
+
+
+@pytest.mark.long
+def test_page_about_ci_shows_the_real_output():
+    result = assert_guarded({'"fencing": true': '"fencing": false'}, "pause", 
+                            options=[])
     shown = re.search(r"\$ holdfast test\n(.*?)```", CI_PAGE, re.S)[1]
     for part in shown.split("...\n"):
         assert part in result.output
@@ -44,10 +50,11 @@ def test_losing_watchdog_fails():
                    "lock.watchdog: true -> false")
 
 
-def test_losing_stop_on_loss_fails():
+def test_losing_abort_on_loss_fails():
     assert_guarded({'"abort_on_loss": true': '"abort_on_loss": false'}, "outage", "abort_on_loss: true -> false")
 
 
+@pytest.mark.long
 def test_losing_fsync_fails():
     # Tokens from the clock would protect the data even if the counter is lost.
     counter = PROTECTED.replace('"fencing": true', '"fencing": true, "fencing_clock": false')
@@ -93,6 +100,7 @@ def test_fencing_counter_that_can_be_lost_fails():
     assert_worse(with_lock(FENCED, fencing_clock=False) | {"abort_on_loss": True}, "eviction")
 
 
+@pytest.mark.long
 def test_removing_wait_fails_although_the_holder_stops_on_a_loss():
     servers = DURABLE | {"n2": {"persistence": "aof_always", "replica_of": "n1"}}
     lock = {"servers": servers, "lock": {"ttl": "30s", "replicas": 1}, "abort_on_loss": True}

@@ -3,9 +3,9 @@
 import re
 
 import pytest
-from harness.locks import (assert_bug, assert_label, assert_separates, driver, explain, flawed, home_made, judge, run,
-                           search, turn, works)
-from harness.program import LOCKS, read_json
+from harness.locks import (assert_bug, assert_label, assert_separates, driver, flawed, home_made, judge, run, search,
+                           turn, works)
+from harness.program import LOCKS, assert_golden, read_json
 
 
 def test_ttl_margin_is_a_note_that_hides_nothing():  # go-zero 1.3.1
@@ -17,20 +17,20 @@ def test_ttl_margin_is_a_note_that_hides_nothing():  # go-zero 1.3.1
 
 def test_error_taken_for_success_is_no_shared_token():
     result = run(flawed(mistake="error-is-success", constant_token=True),
-                 clients={"A": turn("0s", "0s", {"work": "1s"}), "B": turn("500ms")},
+                 clients={"A": works("1s", "0s", "0s"), "B": turn("500ms")},
                  faults=[{"error": "n1", "text": "OOM", "client": "B", "at": "400ms", "for": "200ms"}])
     assert_label(result, "granted-without-reply")
 
 
 def test_callers_of_one_process_may_share_a_token():
-    clients = {"A": turn("0s", "0s", {"work": "1s"}), "B": {"process": "A", "steps": turn("500ms")}}
+    clients = {"A": works("1s", "0s", "0s"), "B": {"process": "A", "steps": turn("500ms")}}
     result = run(flawed(mistake="reenters-by-token", constant_token=True), clients=clients)
     assert result.bugs == {"shared-token"}
 
 
 def test_keys_that_two_callers_set_at_once_with_one_token_show_a_shared_token():
     # After the pause, B's late DEL and the next attempts of A and C are sent in the same instant.
-    clients = {"A": turn("1s"), "B": {"process": "A", "steps": turn("0s", "0s", {"work": "1.5s"})},
+    clients = {"A": turn("1s"), "B": {"process": "A", "steps": works("1.5s", "0s", "0s")},
                "C": {"process": "A", "steps": turn("1s")}}
     pause = {"pause": "A", "on": {"client": "A", "point": "before_release"}, "for": "1s"}
 
@@ -42,10 +42,11 @@ def test_keys_that_two_callers_set_at_once_with_one_token_show_a_shared_token():
     assert not bugs("set-nx-px")
 
 
+@pytest.mark.long
 def test_acquire_that_reuses_its_old_key():
     result = search(driver("hard_to_explain", design="reuses_old_key"), "--faults error --max-faults 1")
     assert result.bugs == {"reused-old-key"}
-    assert "restart the TTL" in result.text
+    assert_golden("remedy_for_a_reused_key", result.paragraph("remedy"))
 
 
 def try_once(start, *steps):
@@ -54,10 +55,10 @@ def try_once(start, *steps):
 
 def test_refused_acquire_is_no_watchdog():
     retry = {"acquire": "job", "wait": "10s", "on_failure": "retry"}
-    result = explain(driver("hard_to_explain", design="refusal_extends"),
-                     clients={"A": [*try_once("0s"), retry, {"release": "job"}]})
+    result = run(driver("hard_to_explain", design="refusal_extends"),
+                 clients={"A": [*try_once("0s"), retry, {"release": "job"}]})
     assert result.bugs == {"extended-by-non-owner-in-acquire"}
-    assert "Stop the watchdog" not in result.text
+    assert_golden("remedy_for_a_refusal_that_extends", result.paragraph("remedy"))
 
 
 @pytest.mark.long
@@ -78,7 +79,7 @@ def test_command_after_the_harm_is_not_its_cause():
     result = run(home_made("ignores-failed-renewals", watchdog=True), clients={"A": works("9s"), "B": turn("1s")},
                  faults=[{"partition": ["A", "n1"], "at": "100ms", "for": "7s"}])
     assert result.bugs == {"loss-notification"}
-    assert "if none has succeeded for a TTL" in result.text
+    assert_golden("remedy_for_ignored_renewals", result.paragraph("remedy"))
 
 
 def test_mistake_that_hits_a_holder_without_a_lease_is_a_weakness():
@@ -96,6 +97,7 @@ def test_shared_token_is_no_cause_of_a_delete_that_compares_nothing():
         assert run(home_made(f"token-from-clock {release}"), clients=clients).bugs == {cause}
 
 
+@pytest.mark.long
 def test_correct_release_is_not_blamed_for_an_overwritten_key():
     result = search(driver("one_mistake", mistake="renews-by-set", watchdog=True), "--faults pause")
     assert_bug(result, "renewal-recreates-key", "also shows overwritten-by-non-owner", "return self.client.set(")

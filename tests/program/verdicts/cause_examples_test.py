@@ -5,7 +5,7 @@ import re
 
 import pytest
 import vocabulary
-from harness.locks import DELETE, ONE_SERVER, RENEW, SET, driver, protocol, works
+from harness.locks import DELETE, EXTEND, HELD, ONE_SERVER, RENEW, SET, driver, protocol, works
 from harness.program import ANY_VERDICT, CATALOGUE, SCENARIOS, holdfast, read_json, write
 
 RENEWS = {"renew": [RENEW], "every": "600ms"}
@@ -58,8 +58,7 @@ EXAMPLES = {
     "key-left-behind": "transfer-wrong-release-token",
     "progress": "split-vote-livelock",
     "wait-ignored": scenario(
-        {"acquire": [SET, {"send": ["WAIT", "1", "50"]}]},
-        "1s",
+        {"acquire": [SET, {"send": ["WAIT", "1", "50"]}]}, "1s",
         [{"partition": ["n1", "r"], "at": "0s"}, {"promote": "r", "at": "300ms"}],
         servers={"n1": {}, "r": {"replica_of": "n1"}}),
     "wall-clock": "pxat-client-clock",
@@ -109,14 +108,13 @@ EXAMPLES = {
     "throws-on-loss": scenario(
         lock=mistaken("exits-on-loss", watchdog=True), faults=[{"flush": "n1", "at": "100ms"}]),
     "limited-extends": scenario(
-        lock=mistaken("extends-once"), clients={"A": works("1s")[:-1] + [{"extend": "job"}] * 2 + [{"release": "job"}]}),
+        lock=mistaken("extends-once"), clients={"A": works("1s")[:-1] + [EXTEND] * 2 + [{"release": "job"}]}),
     "held-after-loss": scenario(
         lock=driver("lock_service", variant="held-is-a-flag"),
-        clients={"A": works("6s")[:-1] + [{"check_held": "job"}, {"release": "job"}], "B": works("1s", "1s")}),
+        clients={"A": works("6s")[:-1] + [HELD, {"release": "job"}], "B": works("1s", "1s")}),
     "needs-release": scenario(
         lock=driver("lock_service", variant="needs-release"),
-        clients={"A": works("3s")[:-1] + [{"check_held": "job"},
-                                          {"release": "job", "unless_lost": True}] + works("1s", "20s", "0s")}),
+        clients={"A": works("3s")[:-1] + [HELD, {"release": "job", "unless_lost": True}] + works("1s", "20s", "0s")}),
     "slow-handover": scenario(
         lock=mistaken("sleeps-for-one-ttl"), work="550ms", expect={"slow-handover": "violated"}),
     "no-timeout": scenario(
@@ -140,14 +138,11 @@ REGRESSIONS = [
     ("unchecked-validity", scenario({"claim": "deadline"}, "1s", [LATE_REPLY, SHORT_PAUSE])),
     # The sender's own token is not a value that means "free", even if its release writes it.
     ("overwritten-by-non-owner",
-     scenario({"release": [{"send": ["SET", "$key", "$token", "XX", "PX", "$lease_ms"]},
-                           DELETE]},
-              "3s",
+     scenario({"release": [{"send": ["SET", "$key", "$token", "XX", "PX", "$lease_ms"]}, DELETE]}, "3s",
               expect={"mutual-exclusion": "violated"})),
     # A protocol that stores no timestamps cannot misjudge one.
     ("overwritten-by-non-owner",
-     scenario({"acquire": [{"send": ["SET", "$key", "$token", "PX", "$lease_ms"]}]},
-              "1s",
+     scenario({"acquire": [{"send": ["SET", "$key", "$token", "PX", "$lease_ms"]}]}, "1s",
               [{"clock": "B", "rate_ppm": 500000, "at": "100ms"}])),
 ]
 # These examples once got a further cause, or a worse one.
@@ -159,8 +154,7 @@ ONLY_CAUSE = [
     # After the pause, the expiry time has passed, and setting it removes the key.
     (["pause"],
      scenario({"acquire": [{"send": ["SETNX", "$key", "$token"], "expect": 1},
-                           {"send": ["PEXPIREAT", "$key", "1700000002000"]}]},
-              "1s",
+                           {"send": ["PEXPIREAT", "$key", "1700000002000"]}]}, "1s",
               [{"pause": "A", "on": {"client": "A", "point": "protocol_step"}, "for": "3s"}],
               clients={"A": works("1s")})),
 ]

@@ -5,7 +5,7 @@ from harness.locks import (SET, THREE_MASTERS, assert_bug, assert_label, assert_
                            explain, flawed, judge, plain, protocol, run, search, shared_state, turn, works)
 from harness.program import LOCKS, read_json
 
-RENEWED = {"A": turn("0s", "0s", {"work": "310s"}), "B": turn("1s")}
+RENEWED = {"A": works("310s", "0s", "0s"), "B": turn("1s")}
 
 
 def test_lock_must_work_without_a_minority():  # redlock-rb 2.0.1
@@ -32,7 +32,7 @@ def test_fault_elsewhere_does_not_excuse_a_leftover_key():  # Redisson 3.19.3
 def test_queue_entry_of_a_lost_waiter_is_no_bug(heartbeat_ms):
     lock = {"driver": str(LOCKS / "queue_lock.py"), "ttl": "3s", "retry": "200ms",
             "options": {"heartbeat_ms": heartbeat_ms}}
-    result = run(lock, clients={"A": turn("0s", "0s", {"work": "2s"}), "B": turn("500ms", "1500ms"),
+    result = run(lock, clients={"A": works("2s", "0s", "0s"), "B": turn("500ms", "1500ms"),
                                 "C": turn("2100ms", "20s")},
                  faults=[{"partition": ["B", "n1"], "mode": "refuse", "at": "1900ms", "for": "2s"}])
     assert not result.bugs
@@ -46,13 +46,14 @@ def test_ordinary_drift_hides_no_bug():
 
 def test_slow_clock_that_recovers_before_the_stated_deadline_is_no_bug():
     on = {"client": "A", "point": "quorum_counted"}
-    result = run({"protocol": "set-nx-px"}, clients={"A": turn("0s", "4s", {"work": "7s"}), "B": turn("1s")},
+    result = run({"protocol": "set-nx-px"}, clients={"A": works("7s", "0s", "4s"), "B": turn("1s")},
                  faults=[{"clock": "A", "rate_ppm": -400000, "for": "2.8s", "on": on},
                          {"pause": "A", "for": "1.7s", "on": on}])
     assert not result.bugs
     assert "two holders" in result.text
 
 
+@pytest.mark.long
 def test_wrong_clocks_are_no_bug_of_an_absolute_expiry_time():
     result = judge("test --budget 1000runs --faults clock", {"protocol": "pxat-client-clock"})
     assert (result.status, result.bugs) == (0, set())
@@ -72,13 +73,13 @@ def test_frozen_clock_is_no_late_grant():
 
 def test_short_ttl_is_not_long_work():
     lock = protocol(acquire=[{**SET, "send": SET["send"][:-1] + ["1600"]}])
-    assert_label(run(lock, clients={"A": turn("0s", "0s", {"work": "1.9s"}), "B": turn("1s")}), "short-ttl")
+    assert_label(run(lock, clients={"A": works("1.9s", "0s", "0s"), "B": turn("1s")}), "short-ttl")
     # Beside a wrong clock, the same overlap gets no cause.
     assert judge("test --budget 300runs", lock).bugs - {"mutual-exclusion"} == {"short-ttl"}
 
 
 def test_refused_try_excuses_no_later_refusal():
-    clients = {"A": turn("0s", "0s", {"work": "200ms"}), "B": turn("100ms", "0s") + turn("800ms", "0s")}
+    clients = {"A": works("200ms", "0s", "0s"), "B": turn("100ms", "0s") + turn("800ms", "0s")}
     clients["B"][1]["on_failure"] = "skip"
     assert run(shared_state("refusal-leaks"), clients=clients).bugs == {"progress"}
     assert_passes(run(shared_state(), clients=clients))
@@ -104,7 +105,7 @@ def test_watchdog_that_is_only_late_is_a_weakness():
 
 
 def test_restart_excuses_a_lost_key_only_if_it_lost_data():
-    clients = {"A": turn("0s", "0s", {"work": "20s"}), "B": turn("1s", "60s")}
+    clients = {"A": works("20s", "0s", "0s"), "B": turn("1s", "60s")}
     for persistence, limit in (("aof_always", "outage"), ("none", "restart")):
         result = explain({"ttl": "3s", "replicas": 1}, clients=clients,
                          servers={"n1": {"persistence": persistence}, "n2": {"replica_of": "n1"}},
@@ -138,7 +139,7 @@ def test_contender_may_remove_an_expired_entry():
 
 def test_error_reply_to_one_client_excuses_no_later_hold():
     error = {"error": "n1", "client": "A", "text": "OOM", "at": "400ms", "for": "200ms"}
-    clients = {"A": works("1s") + turn("20s", "0s", {"work": "4s"}), "B": turn("22s")}
+    clients = {"A": works("1s") + works("4s", "20s", "0s"), "B": turn("22s")}
     for variant, bugs in (("error-ends-all-watchdogs", {"not-renewed"}), ("", set())):
         result = run(driver("lock_service", watchdog=True, variant=variant), clients=clients, faults=[error])
         assert result.bugs == bugs

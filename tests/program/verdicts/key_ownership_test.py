@@ -1,6 +1,6 @@
 """Keys whose owner is uncertain, as after a cancelled acquire."""
 
-from harness.locks import THREE_MASTERS, assert_label, assert_passes, driver, flawed, run, turn
+from harness.locks import THREE_MASTERS, assert_label, assert_passes, driver, flawed, run, turn, works
 from harness.program import LOCKS
 
 CLIENTS = {"A": turn(), "B": turn("200ms") + [{"sleep": "1s"}]}
@@ -33,7 +33,7 @@ def test_expired_key_of_a_cancelled_caller_explains_no_stall():  # walrus 0.8.0
 
 
 def test_majority_of_declared_keys_backs_a_holder():
-    clients = {"A": turn("0s", "0s", {"work": "1s"}), "B": turn("200ms")}
+    clients = {"A": works("1s", "0s", "0s"), "B": turn("200ms")}
     evict = [{"evict": "n1", "key": f"job:{i}", "at": "100ms"} for i in range(2)]
     assert_passes(run(flawed(keys=3), clients=clients, faults=evict[:1]))
     assert_label(run(flawed(keys=3), clients=clients, faults=evict), "eviction")

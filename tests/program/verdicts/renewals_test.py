@@ -14,7 +14,7 @@ def test_successful_extend_must_move_the_expiry():  # go-zero 1.3.1
 
 
 def test_extend_must_not_create_a_lost_key():  # RedBeat 0.13
-    clients = {"A": turn("0s", "0s", {"work": "3s"}, {"extend": "job"}), "B": turn("2300ms", "0s", {"work": "1ms"})}
+    clients = {"A": turn("0s", "0s", {"work": "3s"}, {"extend": "job"}), "B": works("1ms", "2300ms", "0s")}
     assert_label(run(flawed(mistake="extend-recreates-key"), clients=clients), "renewal-recreates-key")
     assert run(flawed(), clients=clients).labels == {"long-work"}
 
@@ -29,19 +29,19 @@ def test_delete_is_put_down_to_the_extend():  # redsync 4.12.0
 def test_ttl_must_not_shrink():  # rueidis 1.0.69
     assert_separates("delays-add-up", "short-ttl-in-renewal",
                      options={"watchdog": True},
-                     clients={"A": turn("0s", "0s", {"work": "12s"}), "B": turn("6s")},
+                     clients={"A": works("12s", "0s", "0s"), "B": turn("6s")},
                      faults=[{"delay": ["A", "n1"], "by": "100ms", "direction": "to_client", "at": "200ms"}])
 
 
 def test_stopped_renewal_is_no_short_ttl():  # rueidis 1.0.49
     assert_separates("renewal-stops", "watchdog-gives-up", options={"watchdog": True, "keys": 3},
-                     clients={"A": turn("0s", "0s", {"work": "4s"}), "B": turn("1s")},
+                     clients={"A": works("4s", "0s", "0s"), "B": turn("1s")},
                      faults=[{"drop_reply": ["A", "n1"], "reset": True, "at": "600ms"}])
 
 
 def test_busy_loop_has_a_rate():  # rueidis 1.0.80
     assert_separates("renewal-spins", "busy-loop", r"[\d,]+ commands per second", options={"watchdog": True},
-                     clients={"A": turn("0s", "0s", {"work": "20s"}),
+                     clients={"A": works("20s", "0s", "0s"),
                               "B": turn("19s")})
 
 
@@ -61,7 +61,7 @@ def test_errors_that_escape_one_thread_are_one_bug():
 def test_error_in_a_thread_keeps_its_name_if_the_call_fails_with_it():
     acquires_in_thread = driver("planted/orphan-renewed", watchdog=True)
     last_try = {"client": "B", "point": "command_sent", "command": "acquire SET", "nth": 3}
-    result = run(acquires_in_thread, clients={"A": turn("0s", "8s", {"work": "3s"}), "B": turn("200ms", "400ms")},
+    result = run(acquires_in_thread, clients={"A": works("3s"), "B": turn("200ms", "400ms")},
                  faults=[{"restart": "n1", "on": last_try}])
     assert result.bugs == {"library-crash-in-thread"}
 

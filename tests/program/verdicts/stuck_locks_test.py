@@ -1,7 +1,7 @@
 """Waiters that get the lock late or never."""
 
 import pytest
-from harness.locks import assert_label, assert_passes, assert_separates, flawed, judge, plain, run, turn
+from harness.locks import assert_label, assert_passes, assert_separates, flawed, judge, plain, run, turn, works
 
 
 def test_stall_that_ends_is_told_from_one_that_does_not():  # redlock-universal 0.8.2 and 0.8.5
@@ -22,7 +22,7 @@ def waiter(**options):
 
 
 def test_caller_retries_at_its_own_interval_with_whole_milliseconds():
-    clients = {"A": turn("0s", "0s", {"work": "1500ms"}), "B": waiter(wait="9s", retry="3s")}
+    clients = {"A": works("1500ms", "0s", "0s"), "B": waiter(wait="9s", retry="3s")}
     assert_passes(run(plain(wait="once"), clients=clients, requires=["B acquired after 4s"]))
 
 

@@ -37,7 +37,7 @@ echo "== CI fails in another checkout, at the faulty line"
 git clone --quiet "$work/laptop" "$work/ci"
 cd "$work/ci"
 rm -rf "$work/laptop"
-exits_with 1 holdfast test
+exits_with 1 holdfast test --fail-fast
 grep '^Replayed 1 saved finding' "$log"
 grep -F '<failure message="bug (deleted-by-non-owner)' reports-out/test/junit.xml
 line=$(grep -n 'client.delete' src/mylock.py | cut -d: -f1)
