@@ -6,8 +6,10 @@ import pytest
 from harness.program import CATALOGUE, SCENARIOS, holdfast
 
 
-def test_regressions_in_simulation():
-    holdfast("run --seeds 20", SCENARIOS / "regressions", SCENARIOS / "servers")
+@pytest.mark.parametrize("folder", [*sorted(SCENARIOS.glob("regressions/*")), SCENARIOS / "servers"], ids=os.path.basename)
+def test_regressions_in_simulation(folder):
+    # One of the scripts is slow, and what Lua accepts does not depend on the seed.
+    holdfast("run", folder, "--seeds", 2 if folder.name == "scripts" else 20)
 
 
 @pytest.mark.live
