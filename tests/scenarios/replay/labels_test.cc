@@ -1,5 +1,5 @@
-// Tests when a fault explains a violation, and that the text and the label agree. causes_test.py
-// has an example of every cause.
+// Tests when a fault explains a violation, and that the text and the label agree.
+// cause_examples_test.py has an example of every cause.
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
