@@ -133,7 +133,7 @@ holdfast_tests(scenarios/run unit holdfast_run fmt::fmt
   LONG *.ReportOfTenThousand*)
 holdfast_tests(scenarios/search unit holdfast_sweep holdfast_search
   AND scenarios/clients/external scenarios/engine scenarios/plan scenarios/sweep
-  LONG *BoostedAccuracy* *.IntervalCoversCorrelated* PlannedTrials.AreValid* PlanGrid.EveryDeclaration*)
+  LONG *BoostedAccuracy* *.IntervalCoversCorrelated* PlannedTrials.AreValid* PlanGrid.Every*)
 holdfast_tests(scenarios/worlds/live live holdfast_live_run holdfast_tcp Hiredis::Hiredis
   AND conformance/tcp scenarios/faults
   LONG-LIVE LiveSentinels.* RoleWatcherTest.*)
@@ -141,7 +141,7 @@ add_dependencies(holdfast_live_test holdfast)
 holdfast_command_test("live: connections may use the same source port" long-live
   bash tests/scenarios/worlds/live/source_ports_test.sh $<TARGET_FILE:holdfast>)
 holdfast_command_test("cli: --redis accepts URLs and never reveals the password" live
-  bash tests/scenarios/cli/redis_url_test.sh $<TARGET_FILE:holdfast> $<IF:$<BOOL:${has_tls}>,rediss,redis>)
+  bash tests/program/live/redis_url_test.sh $<TARGET_FILE:holdfast> $<IF:$<BOOL:${has_tls}>,rediss,redis>)
 add_executable(holdfast_fingerprints scenarios/run/fingerprints.cc)
 target_link_libraries(holdfast_fingerprints PRIVATE holdfast_warnings holdfast_run)
 target_compile_definitions(holdfast_fingerprints PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

@@ -22,7 +22,7 @@ foreach(folder lockcore scenarios sim)
 endforeach()
 
 # Programs in the build tree, including tests, read the data from the source tree.
-foreach(folder . tests tests/system)
+foreach(folder . tests tests/conformance tests/lockcore)
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/${folder}/share/holdfast)
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_BINARY_DIR}/${folder}/${data} SYMBOLIC)
 endforeach()

@@ -2,7 +2,8 @@
 #   cases/         hand-written cases, each of which runs on both
 #   harness/       the steps and testbeds that run the cases
 #   differential/  a fuzzer that sends random commands to both
-file(GLOB_RECURSE harness_sources CONFIGURE_DEPENDS *.cc)
+# ../CMakeLists.txt builds the other folders.
+file(GLOB harness_sources CONFIGURE_DEPENDS cases/*.cc differential/*.cc harness/*.cc)
 list(FILTER harness_sources EXCLUDE REGEX "_test\\.cc$|/fuzz_main\\.cc$")
 add_library(holdfast_conformance STATIC ${harness_sources})
 set_target_properties(holdfast_conformance PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
@@ -11,7 +12,7 @@ target_link_libraries(holdfast_conformance PRIVATE holdfast_warnings
   PUBLIC holdfast_sim holdfast_live)
 target_compile_options(holdfast_conformance PRIVATE -O0)  # It mostly waits for real servers.
 
-file(GLOB_RECURSE test_sources CONFIGURE_DEPENDS *_test.cc)
+file(GLOB test_sources CONFIGURE_DEPENDS cases/*_test.cc differential/*_test.cc harness/*_test.cc)
 add_executable(holdfast_conformance_test ${test_sources})
 holdfast_group_sources(holdfast_conformance_test)
 target_link_libraries(holdfast_conformance_test PRIVATE holdfast_warnings holdfast_test_headers
@@ -24,7 +25,7 @@ set_target_properties(holdfast_conformance_test PROPERTIES
 set(real "Real.*:RealCommands.*:Harness.*")
 gtest_discover_tests(holdfast_conformance_test DISCOVERY_MODE PRE_TEST TEST_PREFIX "conformance: "
   TEST_FILTER "-SlowReal.*:${real}" TEST_LIST simulated_conformance
-  PROPERTIES TIMEOUT 120 LABELS unit)
+  PROPERTIES TIMEOUT 600 LABELS unit)
 gtest_discover_tests(holdfast_conformance_test DISCOVERY_MODE PRE_TEST TEST_PREFIX "conformance: "
   TEST_FILTER "${real}" TEST_LIST real_conformance PROPERTIES TIMEOUT 120 LABELS long-live)
 

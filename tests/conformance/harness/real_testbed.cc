@@ -147,7 +147,8 @@ live::ProxyLink& RealTestbed::stream(std::string_view replica) {
 live::ProxyLink& RealTestbed::link(const Connection& connection) {
   live::ProxyLink*& link = links_[std::string(connection.name)];
   if (link == nullptr) {
-    link = &proxy_.open(std::string(connection.name), port(connection.node), live::Framing::commands);
+    link =
+        &proxy_.open(std::string(connection.name), port(connection.node), live::Framing::commands);
   }
   return *link;
 }

@@ -1,6 +1,9 @@
 """What held() and a release may do after the lease is lost."""
 
-from harness.locks import HELD, plain, protocol, run, service, turn
+import os
+
+from harness.locks import HELD, plain, protocol, run, service, turn, works
+from harness.program import write
 
 IF_FIELD = "return redis.call('HEXISTS', KEYS[1], ARGV[1]) == 1 and %s or 0"
 # A reentrant lock that counts its holds in a hash.
@@ -45,3 +48,20 @@ def test_release_after_a_late_reentry_may_free_the_lock():
     nested = [{"acquire": "job"}, {"extend": "job"}, {"release": "job"}]
     clients = {"A": turn("0s", "0s", {"work": "3s"}, *nested, {"work": "1s"}), "B": turn("3500ms")}
     assert not run(counting | {"watchdog": False}, clients=clients).bugs
+
+
+def test_library_that_cancels_its_holders_task_has_reported_the_loss():
+    write("cancels.py", """import asyncio
+from holdfast_driver import Description, Lease
+
+def describe(config):
+    return Description(claim="until_lost")
+
+def connect(config):
+    async def acquire(request):
+        asyncio.get_running_loop().call_later(0.5, asyncio.current_task().cancel)
+        return Lease(release=lambda: None)
+    return acquire
+""")
+    clients = {"A": {"abort_on_loss": True, "steps": works("1.5s")}, "B": works("100ms", "1s")}
+    assert run({"driver": os.path.abspath("cancels.py")}, clients=clients).labels == {"undisturbed-hold"}

@@ -153,6 +153,11 @@ Json plain_lock(const Json& options) {
           {"options", options}};
 }
 
+TEST(PlanGrid, ExtremeTimingsGiveValidTrials) {
+  expect_valid_plan({{"reentrant", true}, {"ttl", "30ms"}, {"retry", "60ms"}});
+  expect_valid_plan({{"protocol", "semaphore"}, {"permits", 3}, {"ttl", "24h"}, {"retry", "2h"}});
+}
+
 TEST(PlanGrid, EveryProtocolAndTimingGivesValidTrials) {
   for (const char* lock :
        {R"({ "reentrant": true })", R"({ "protocol": "get-then-del" })",

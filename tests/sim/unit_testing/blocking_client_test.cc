@@ -99,9 +99,9 @@ TEST_F(BlockingClient, OnlyALongPartitionEndsTheLease) {
 }
 
 TEST_F(BlockingClient, LostKeyIsReportedAtTheNextRenewal) {
-  std::vector<std::int64_t> seconds;
+  std::vector<std::int64_t> lost_at;
   lock.on_lost([&](LossReason) {
-    seconds.push_back(redis.elapsed() / 1s);
+    lost_at.push_back(redis.elapsed() / 1s);
     EXPECT_THROW(lock.unlock(), LockError) << "in production, this is another thread";
   });
   lock.lock();
@@ -110,7 +110,7 @@ TEST_F(BlockingClient, LostKeyIsReportedAtTheNextRenewal) {
   EXPECT_TRUE(lock.held());
 
   redis.advance(60s);
-  EXPECT_EQ(seconds, std::vector<std::int64_t>{10});
+  EXPECT_EQ(lost_at, std::vector<std::int64_t>{10});
   EXPECT_TRUE(lost.stop_requested());
 }
 
