@@ -57,3 +57,13 @@ def test_false_safe_data_is_refuted():
 
 def test_halved_unused_time_is_refuted():
     check("client crash", "unused", lambda row: {"unused": row["unused"] / 2})
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("number, row", [
+    (1005, "restart"), (1028, "split brain"), (1037, "failover"), (1051, "stale replica"), (1154, "outage"),
+    (1163, "server clock"), (1165, "power loss")])
+def test_cell_that_was_once_refuted_stands(number, row):
+    audit = audit_of(draw_lock_file(number), f"lock-{number}.json")
+    audit.attack(*audit.record_table([row]))
+    assert not audit.refuted

@@ -33,6 +33,8 @@ enum Phase : std::uint16_t {
   // A's grant follows other writes so closely that the server is still syncing those. With
   // `appendfsync everysec`, it then replies before it has written the key to its AOF.
   kDuringFsync = 1 << 11,
+  // A rival just has time to enter. After an earlier onset, the fault may have come to block it.
+  kNearEnd = 1 << 12,
 };
 using Phases = int;
 

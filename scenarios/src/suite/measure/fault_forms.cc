@@ -75,12 +75,18 @@ Forms outages(const Stage& stage) {
                true, true}};
 
   const std::size_t masters = stage.parts.masters.size(), majority = masters / 2 + 1;
-  const auto from_majority = [refused, majority](const Placement& at) {
-    Faults faults = refused(at);
-    faults.resize(majority);
-    return faults;
-  };
-  if (majority < masters) forms.push_back({holder, kBeforeCalls, kBeforeCalls, from_majority});
+  if (majority == masters) return forms;
+
+  // A client that still reaches a minority retries at other times.
+  for (FaultForm form : {forms[0], forms[1]}) {
+    form.for_overlap = form.for_recovery = kBeforeCalls;
+    form.faults = [from_all = form.faults, majority](const Placement& at) {
+      Faults faults = from_all(at);
+      faults.resize(majority);
+      return faults;
+    };
+    forms.push_back(std::move(form));
+  }
   return forms;
 }
 
@@ -89,7 +95,7 @@ Forms server_clocks(const Stage& stage) {
   const auto jump = [&stage](const Placement& at) {
     return on_masters(stage, ClockChange{.step = at.size})(at);
   };
-  return {{servers, kBeforeAcquire | kWhileHolding, kGranted, jump}};
+  return {{servers, kBeforeAcquire | kWhileHolding | kNearEnd, kGranted, jump}};
 }
 
 Forms client_clocks() {
@@ -147,7 +153,8 @@ Forms restarts(const Stage& stage, const Fault& effect) {
   };
   if (std::ranges::any_of(stage.subject.scenario.servers, saves_now_and_then)) {
     forms.front().for_overlap |= kDuringFsync;
-    forms.push_back({servers, 0, kAtCommands, on_masters(stage, model::Restart{.orderly = true})});
+    forms.push_back({servers, 0, kAtCommands | kBeforeRelease,
+                     on_masters(stage, model::Restart{.orderly = true})});
   }
   return forms;
 }

@@ -59,6 +59,8 @@ std::vector<Onset> find_onsets(const Stage& stage, Duration job, const std::vect
   if (stage.parts.resource != nullptr) {
     onsets.push_back({kBeforeWrite, at_hit("A", Failpoint::before_write, 1)});
   }
+  const Ms near_end = std::chrono::floor<Ms>(job) - 2 * stage.lead;
+  if (near_end > Ms()) onsets.push_back({kNearEnd, at_hit("A", Failpoint::acquired, 1, near_end)});
   onsets.push_back({kBeforeAcquire, {.at = Stage::kStart - Ms(1)}});
   onsets.push_back({kBeforeRelease, at_hit("A", Failpoint::before_release, 1)});
   onsets.push_back({kAfterRace, {.at = Stage::kStart + stage.lead}});
