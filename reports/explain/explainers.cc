@@ -385,6 +385,11 @@ Summary summarize_progress(const Record& record, const Finding& finding) {
       grant->called.at == wait.begin && !grant->acquired && grant->returned.at == wait.end;
   if (has_failed) summary.headline = failed_acquire_text(record, *grant, finding.seen);
   if (grant->acquired) summary.details = {"it got the lock at " + seconds(grant->returned.at)};
+  const Nanos whole = record.end - grant->called.at;
+  if (!grant->returned.happened() && !grant->crashed.happened() && whole > wait.length()) {
+    summary.headline +=
+        fmt::format("; it was still waiting when the run ended, {} after its call", span(whole));
+  }
 
   std::vector<NodeId> restarted = record.masters(*grant->setup, index_after(record, wait.end - 1));
   std::erase_if(restarted, [&](NodeId node) {

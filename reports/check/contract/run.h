@@ -135,6 +135,15 @@ struct Fault {
   }
 };
 
+// A server's reply to a driver's request about a lock.
+struct LockReply {
+  ActorId process = 0;
+  history::NodeId node = 0;
+  std::size_t lock = 0;  // An index into Run::locks.
+  Nanos sent = 0;        // Of the request.
+  bool is_error = false;
+};
+
 struct Run {
   std::vector<Lock> locks;
   std::vector<Turn> turns;    // In the order of their calls, which is also that of their ids.
@@ -143,6 +152,7 @@ struct Run {
   std::vector<std::pair<ActorId, Nanos>> library_crashes;
   // When each process was talking to the locks' servers, by the beginning. It may be unknown.
   std::optional<std::vector<history::Exchange>> exchanges = {};
+  std::vector<LockReply> replies = {};  // By `sent`. Only for simulated drivers, and with faults.
   Nanos end = 0;
 
   Nanos transit = 0;    // From the servers' decision to the return of an undisturbed call.

@@ -5,6 +5,7 @@
 // together count as one.
 #include <map>
 #include <optional>
+#include <set>
 
 #include "reports/check/contract/contract.h"
 #include "reports/check/contract/leases.h"
@@ -124,18 +125,19 @@ class Waiter {
     const auto first = quorum_.find_calm(idle, stall_);
     if (!first) return std::nullopt;
 
-    // After a fault of its own, a client may back off for minutes.
+    // After a fault of its own, a client may back off for minutes. One that polls does not.
     const Nanos restored = quorum_.of(turn_).restored_at(kUnhindered, first->end);
     const Nanos recovered = restored < recovered_ ? restored : restored + check::kLongestRecovery;
     const auto lasting =
         quorum_.find_calm({std::max(idle.begin, recovered - stall_), idle.end}, stall_);
 
     // The lock cannot resolve split votes if an attempt may take longer than the retry delay.
-    Excuse excuse = lasting ? Excuse::none : Excuse::slow_recovery;
+    const bool polls = keeps_polling({first->end - lock_.ttl, first->end});
+    Excuse excuse = lasting || polls ? Excuse::none : Excuse::slow_recovery;
     const bool retries_fast = lock_.retry < check::longest_attempt(lock_.request_timeout);
     if (lock_.masters > 1 && has_rivals && retries_fast) excuse = Excuse::split_vote;
     if (lacks_a_server(*first)) excuse = Excuse::no_timeout;
-    return breach(Check::progress, lasting.value_or(*first), excuse);
+    return breach(Check::progress, polls ? *first : lasting.value_or(*first), excuse);
   }
 
   // Returns a design limit if the call waited in vain for all of `stall_` while the lock was
@@ -192,6 +194,28 @@ class Waiter {
   Breach breach(Check check, Interval time, Excuse excuse) const {
     const Excuse clock = wrong_clock(run_, time.end, check::lease_margin(turn_.ttl));
     return {check, &turn_, time, std::max(excuse, clock), nullptr, &turn_.acquire};
+  }
+
+  // Returns true if every master answered the waiter without an error, in each third of `time`. The
+  // key of a failed attempt is gone before the last TTL of a stall, so all those polls were refused
+  // by a free lock. The requests of a holder in the same process would prove nothing.
+  bool keeps_polling(Interval time) const {
+    constexpr Nanos kParts = 3;
+    const auto is_neighbour = [&](const Turn& other) {
+      const bool only_waits_too = other.lock == turn_.lock && other.acquire.end >= time.end;
+      return !only_waits_too && other.process == turn_.process && other.client != turn_.client &&
+             other.acquire.begin < time.end &&
+             run_.end_of(other, other.acquire.ok ? other.release : other.acquire) > time.begin;
+    };
+    std::set<std::pair<history::NodeId, Nanos>> answered;
+    for (auto reply = std::ranges::lower_bound(run_.replies, time.begin, {}, &LockReply::sent);
+         reply != run_.replies.end() && reply->sent < time.end; ++reply) {
+      if (reply->process != turn_.process || reply->lock != turn_.lock) continue;
+      if (reply->is_error) return false;
+      answered.emplace(reply->node, (reply->sent - time.begin) * kParts / time.length());
+    }
+    return answered.size() >= kParts * lock_.masters &&
+           std::ranges::none_of(run_.turns, is_neighbour);
   }
 
   // Returns true if a library that waits for all masters may be waiting for a timeout.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
+#include <string_view>
 #include <vector>
 
 #include "reports/check/contract/conditions.h"
@@ -32,6 +34,38 @@ std::optional<std::vector<Exchange>> exchanges_with_locks(const history::History
     std::erase_if(*all, [&](const Exchange& one) { return one.node == node.node; });
   }
   return all;
+}
+
+// Returns a command's text up to the end of the first argument that names the lock, or else "".
+std::string_view up_to_key(std::string_view text, std::string_view lock) {
+  const std::size_t key = text.find(lock, text.find(' '));
+  return key == text.npos ? "" : text.substr(0, text.find(' ', key));
+}
+
+// Lists the masters' replies to the commands with which a lock is acquired. Those are the commands
+// of acquire calls that no fault has preceded, so a health check during a back-off is none.
+void add_lock_replies(const history::History& history, std::size_t lock, contract::Run& run) {
+  const std::string& name = history.resources[history.setup.locks[lock].resource];
+  const auto is_ordinary = [&](const history::Message& command) {
+    return std::ranges::any_of(run.turns, [&](const contract::Turn& turn) {
+      const auto precedes = [&](const Fault& one) {
+        return one.hits(turn) && one.begin < command.sent;
+      };
+      return turn.process == command.client && turn.acquire.begin <= command.sent &&
+             command.sent <= turn.acquire.end && std::ranges::none_of(run.faults, precedes);
+    });
+  };
+
+  std::set<std::string_view> polls;
+  for (const history::Message& command : history.messages) {
+    const std::string_view form = command.answered < 0 ? "" : up_to_key(command.text, name);
+    if (form.empty() || !(polls.contains(form) || is_ordinary(command))) continue;
+    polls.insert(form);
+    const auto node =
+        std::ranges::find(history.setup.nodes, command.node, &history::NodeSetup::node);
+    if (node == history.setup.nodes.end() || node->replica_of != 0 || node->guarded) continue;
+    run.replies.push_back({command.client, command.node, lock, command.sent, command.failed});
+  }
 }
 
 // Returns when the process had got over a broken connection: it has closed the socket, or the
@@ -105,9 +139,16 @@ bool has_hidden_aftermath(const history::History& history) {
 
 void add_traffic_evidence(const history::History& history, contract::Run& run) {
   run.exchanges.reset();
+  run.replies.clear();
   if (run.faults.empty()) return;
   run.exchanges = exchanges_with_locks(history);
   if (!history.exchanges) return;
+
+  // Other runs record their messages only for a report, which must not change the verdict.
+  for (std::size_t lock = 0; !history.setup.drivers.empty() && lock < run.locks.size(); ++lock) {
+    add_lock_replies(history, lock, run);
+  }
+  std::ranges::stable_sort(run.replies, {}, &contract::LockReply::sent);
 
   const bool knows_servers = !has_hidden_aftermath(history);
   for (Fault& fault : run.faults) {

@@ -1,7 +1,7 @@
 """Waiters that get the lock late or never."""
 
 import pytest
-from harness.locks import assert_label, assert_passes, assert_separates, flawed, judge, plain, run, turn, works
+from harness.locks import assert_label, assert_passes, assert_separates, driver, flawed, judge, plain, run, turn, works
 
 
 def test_stall_that_ends_is_told_from_one_that_does_not():  # redlock-universal 0.8.2 and 0.8.5
@@ -64,3 +64,18 @@ def test_waiter_may_renew_the_key_if_each_permit_expires():
                 and redis.call('ZADD', KEYS[1], now + ARGV[3], ARGV[1])
             redis.call('PEXPIRE', KEYS[1], ARGV[3])
             return got""", "ZREM", 10, status=0)
+
+
+def test_waiter_that_polls_in_vain_gets_no_time_to_back_off():
+    pause = {"pause": "A", "for": "3s", "on": {"client": "A", "point": "command_sent", "command": "acquire RPUSH"}}
+    scenario = {"clients": {"A": turn("0s", "60s"), "B": turn("1.5s", "60s")}, "faults": [pause], "until": "20s"}
+    stuck = run(driver("polling_lock", waiter="drops-out"), **scenario)
+    assert stuck.labels == stuck.bugs == {"progress"}
+    assert "still waiting when the run ended, 20 s after its call" in stuck.text
+    assert_passes(run(driver("polling_lock", waiter="queues"), **scenario))
+
+
+def test_health_check_during_a_back_off_is_no_poll():
+    result = run(driver("polling_lock", waiter="breaker") | {"ttl": "1s"}, clients={"A": turn("1s", "30s"), "B": turn()},
+                 faults=[{"error": "n1", "text": "OOM command not allowed", "at": "990ms", "for": "50ms"}])
+    assert result.labels == {"slow-recovery"}

@@ -391,9 +391,10 @@ TEST(ExplainSentence, ProgressNamesTheWaiter) {
   h.at(100).calls("A").sends("A", "a1").sets("A", "a1", -1).does(Kind::process_crashed, "A");
   h.at(1'000).calls("B", 60'000).ends(61'000);
   Finding finding = of(h, "B", "", 1'000, 31'000);
-  EXPECT_EQ(explained_as(h, Check::progress, finding).sentence,
-            "From 1.000 s to 31.000 s B waited 30 s for jobs/42 and no client acquired it, "
-            "although no lease was valid");
+  EXPECT_EQ(
+      explained_as(h, Check::progress, finding).sentence,
+      "From 1.000 s to 31.000 s B waited 30 s for jobs/42 and no client acquired it, "
+      "although no lease was valid; it was still waiting when the run ended, 60 s after its call");
 }
 
 // n2 and n3 lose A's key in a restart and are then excluded from the quorum for `delay`.
