@@ -177,3 +177,7 @@ def test_search_tests_fixes_only_on_request(option):
     write_scenario(fake())
     assert holdfast(f"{SEARCH} {option}", status=1).bugs
     assert any("Tested fixes" in text for text in saved_findings().values()) == bool(option)
+
+
+def test_driver_that_prints_megabytes_in_each_step_fails():
+    assert "16 MiB in one run" in run(fake("head -c 6000000 /dev/zero | tr '\\0' x"), status=3).text

@@ -1,6 +1,7 @@
 """Answers `stacks`, and prints the tracebacks and breakpoints of a driver."""
 
 import gc
+import itertools
 import os
 import sys
 import traceback
@@ -13,6 +14,9 @@ from .event_loop import tasks
 _HOST = os.path.abspath(f"{__file__}/../../..")
 _HOST_FILES = (f"{_HOST}/holdfast_driver/", f"{_HOST}/run_driver.py")
 _STANDARD_LIBRARY = os.path.dirname(os.__file__)
+
+# A stored exception gains frames each time that it is raised again. The latest ones come first.
+_MOST_FRAMES = 50
 
 
 def _is_host(frame):
@@ -73,9 +77,10 @@ def print_traceback(error):
         return  # The host has rejected a result, and its message says why.
 
     # print_exception() would check each file on the disk, parse each line, and write line by line.
+    walk = traceback.walk_tb(start or error.__traceback__)
     frames = [
         (frame.f_code.co_filename, line, frame.f_code.co_name, None)
-        for frame, line in traceback.walk_tb(start or error.__traceback__)
+        for frame, line in itertools.islice(walk, _MOST_FRAMES)
     ]
     lines = traceback.format_list(frames) + traceback.format_exception_only(type(error), error)
     sys.stderr.write("".join(["Traceback (most recent call last):\n", *lines]))
