@@ -20,6 +20,7 @@ import time
 PR_SET_CHILD_SUBREAPER = 36
 POLL_SECONDS = 0.01
 POLLS_PER_MEMORY_SAMPLE = 50  # Reading the memory of a process slows it down.
+POLLING_LOCK = pathlib.Path(__file__).resolve().parents[1] / "fixtures/locks/polling_lock.py"
 RELEASE = json.dumps("if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end")
 
 
@@ -29,27 +30,37 @@ class Case:
     driver: str  # The language of a starter, or else a shipped driver.
     goal: float = None  # The highest multiple of the other program's time.
     fix: tuple = None  # The pattern of the starter's bug, and its replacement.
+    lock: dict = None  # The settings of POLLING_LOCK.
+    twin: tuple = None  # An earlier case, and the highest multiple of its time.
     is_complete: bool = True  # If false, measures the wall-clock time until the first bug is printed.
+
+
+def polling(waiter, ttl, retry, watchdog):
+    return {"driver": str(POLLING_LOCK), "options": {"waiter": waiter}, "ttl": ttl, "retry": retry, "watchdog": watchdog}
 
 
 CASES = [
     Case("python-red", "python", 1.1, is_complete=False),  # No later, but for the noise of one measurement.
-    Case("python", "python", 1.15,
+    Case("python", "python", 0.75,
          (r"return self\.client\.get.*", f"return self.client.eval({RELEASE}, 1, self.key, self.token) == 1")),
-    Case("node", "node", 1.15,
+    Case("node", "node", 0.75,
          (r"if \(\(await this\.redis\.get.*\n.*", f"return (await this.redis.eval({RELEASE}, 1, this.key, this.token)) === 1;")),
     Case("go", "go", None,
          (r"if owner, err(.*\n){3}.*", f"return lock.client.Eval(ctx, {RELEASE}, []string{{lock.key}}, lock.token).Bool()")),
     Case("java", "java", None,
          (r"if \(token\.equals.*", f"redis.eval({RELEASE}, List.of(key), List.of(token));")),
+    Case("blocks-5s", "python", lock=polling("blocks", "5s", "100ms", True)),
+    Case("blocks-30s", "python", 0.2, lock=polling("blocks", "30s", "100ms", True), twin=("blocks-5s", 1.5)),
+    Case("queue", "python", lock=polling("queues", "2s", "200ms", False)),
+    Case("stuck", "python", lock=polling("drops-out", "2s", "200ms", False), twin=("queue", 2)),
     Case("lettuce", "spring-integration"),
     Case("redisson", "redisson"),
 ]
 
 
 def write_lock(program, case, folder):
-    if case.driver in ("redisson", "spring-integration"):
-        lock = {"driver": case.driver, "ttl": "10s", "watchdog": True}
+    if case.lock or case.driver in ("redisson", "spring-integration"):
+        lock = case.lock or {"driver": case.driver, "ttl": "10s", "watchdog": True}
         (folder / "mylock.json").write_text(json.dumps({"servers": {"n1": {}}, "lock": lock}))
         return
     subprocess.run([program, "new", "--driver", case.driver], cwd=folder, check=True, capture_output=True)
@@ -116,14 +127,19 @@ def main():
 
     # Adopt orphaned driver processes, so that their CPU time is counted.
     ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
-    missed = False
+    missed, times = False, {}
     for case in CASES:
         if options.only and case.name not in options.only:
             continue
         unit = "CPU s" if case.is_complete else "s to the bug"
         seconds, peak, found = measure(options.holdfast, case)
         print(f"{case.name:<11} {seconds:7.2f} {unit} {peak:6.0f} MB  {found}", flush=True)
-        if options.other:
+        times[case.name] = seconds
+        if case.twin and case.twin[0] in times:
+            ratio = seconds / times[case.twin[0]]
+            print(f"{'  ratio':<11} {ratio:7.2f} of {case.twin[0]} (goal: {case.twin[1]})", flush=True)
+            missed |= ratio > case.twin[1]
+        if options.other and (case.goal or not case.lock):
             other_seconds, peak, found = measure(options.other, case)
             ratio = seconds / other_seconds
             print(f"{'  other':<11} {other_seconds:7.2f} {unit} {peak:6.0f} MB  {found}")

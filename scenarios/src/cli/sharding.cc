@@ -27,7 +27,7 @@ constexpr int kMaxShardDepth = 32;  // Real shards nest less than 10 levels deep
 constexpr std::array kSavedOptions = {"--brute-force", "--budget",     "--explain",    "--faults",
                                       "--property",    "--max-events", "--max-faults", "--seed",
                                       "--seeds",       "--set",        "--strict",     "--target",
-                                      "--trace",       "--vary"};
+                                      "--trace",       "--vary",       "--every-poll"};
 // The options that apply only to the shard's own process. All others must be given to the merge.
 constexpr std::array kLocalOptions = {"--allow-exec", "--jobs", "--out", "--shard", "--world"};
 

@@ -42,8 +42,9 @@ HOLDFAST_SHARD_MEMBERS(Rank, has_late_timers, is_accepted, lacks_keys, has_secon
 HOLDFAST_SHARD_MEMBERS(Example, trial, finding, rank, first_run, seed, complete, worst_harm,
                        needs_no_fault)
 HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, is_large, state, worst)
-HOLDFAST_SHARD_MEMBERS(SearchResult, totals, unfinished, faults, checked, examples, planned,
-                       key_gap, exercise, was_planned, lacks_sites, stopped_at_bug, is_replay)
+HOLDFAST_SHARD_MEMBERS(SearchResult, totals, unfinished, faults, checked, examples, unconfirmed,
+                       planned, key_gap, exercise, was_planned, lacks_sites, stopped_at_bug,
+                       skips_faults, is_replay)
 }  // namespace holdfast::search
 
 namespace holdfast::cli {
@@ -170,9 +171,14 @@ class LockTest {
       replayed_ = std::move(result.examples);
       search::SearchOptions options = options_.search;
       options.on_bug = [this](const search::SearchResult& so_far) { print_new_bugs(so_far); };
+      // Every run with a fault, and every row of the table, would only repeat such a bug.
+      options.ends_faults = [this](const check::Finding& one) {
+        return !subject_.scenario.application && one.is_bug() && one.needs_no_fault && fails(one);
+      };
       if (merged != nullptr) print_new_bugs(*merged);
       result = merged != nullptr ? *merged : search(std::move(options));
       for (const auto& [key, example] : replayed_) result.examples[key] = example;
+      search_for_unconfirmed(subject_, unlimited_options(), result);
     }
 
     const auto search_end = steady_clock::now();
@@ -282,6 +288,14 @@ class LockTest {
     return options;
   }
 
+  // Likewise for work that a time budget must not end, or else a worse result could pass.
+  search::SearchOptions unlimited_options() const {
+    search::SearchOptions options = analysis_options();
+    options.should_stop = [] { return interrupted.load(); };
+    options.is_accepted = [this](const auto& one) { return subject_.accepts(one); };
+    return options;
+  }
+
   // Adds the table, if the search has finished its plan, and compares it with the baseline.
   void add_table(suite::TestResult& done) const {
     const search::SearchResult& result = done.result;
@@ -291,15 +305,12 @@ class LockTest {
                                    !engine::why_untested(result.coverage());
     if (subject_.scenario.application || !(has_finished_plan || options_.rows)) return;
 
-    // A time budget must not end this work, or else a worse result could pass.
-    search::SearchOptions options = analysis_options();
-    options.should_stop = [] { return interrupted.load(); };
+    search::SearchOptions options = unlimited_options();
     done.table = make_table(subject_, job, options_.rows.value_or(std::set<suite::Row>()), options);
     if (!done.table) return;
     name_evidence(options_.out, subject_, *done.table);
     if (baseline_) compare(subject_, *baseline_, *done.table);
 
-    options.is_accepted = [this](const auto& one) { return subject_.accepts(one); };
     util::run_unless(options.should_stop, [&] {
       for (const suite::TableRow& row : done.table->rows) {
         for (const auto& [key, run] : row.measured.bugs) {
@@ -456,7 +467,8 @@ void print_search_plan(const TestOptions& options, const plan::Subject& subject)
   }
 
   const LockOptions& lock = subject.scenario.lock.options;
-  const bool may_poll = worlds::claims_of(subject.scenario).waiting != history::Waiting::once;
+  const bool may_poll = !subject.sleeping_waiters &&
+                        worlds::claims_of(subject.scenario).waiting != history::Waiting::once;
   if (const auto retries = lock.ttl / lock.retry; may_poll && retries > 1'000) {
     print(fmt::format(
         "If the lock polls, runs are slow, because a waiter retries {} times per TTL. Lower "

@@ -54,6 +54,7 @@ po::options_description test_options_description() {
   add("explain", po::bool_switch(),
       "print every finding in full, and test settings as fixes (slow)");
   add("confirm-live", po::bool_switch(), "repeat the findings and the table's runs on real Redis");
+  add("every-poll", po::bool_switch(), "never let a driver's waiter skip a poll (slow)");
   add("faults", po::value<std::string>(), "use only these kinds, as in pause,partition");
   add("max-faults", po::value<Count>(), "per run (default: 50)");
   add("set", po::value<Arguments>(), kSetHelp);
@@ -88,7 +89,8 @@ void read_search_options(const po::variables_map& values, bool sharded, TestOpti
 
 // Returns the options, other than --set, that decide what a search finds.
 std::string search_words(const Arguments& options) {
-  constexpr std::array kNames{"--budget", "--seed", "--faults", "--max-faults", "--strict"};
+  constexpr std::array kNames{"--budget",     "--seed",   "--faults",
+                              "--max-faults", "--strict", "--every-poll"};
   std::string words;
   for (const std::string& option : options) {
     if (std::ranges::count(kNames, option.substr(0, option.find('='))) == 0) continue;
@@ -289,6 +291,9 @@ TestOptions parse_test_options(const Arguments& arguments, Sharding& sharding) {
   read_search_options(values, sharding.is_sharded(), options);
   options.search.filter.only_for_bugs = !options.strict && !values.contains("faults");
   read_subjects(parsed, options);
+  for (plan::Subject& subject : options.subjects) {
+    if (values["every-poll"].as<bool>()) subject.sleeping_waiters.reset();
+  }
   const auto has_table = [](const plan::Subject& one) { return !one.scenario.application; };
   if (options.updates_baseline && std::ranges::none_of(options.subjects, has_table)) {
     bad_input("an application has no table that a baseline could record; remove --update");

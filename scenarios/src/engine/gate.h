@@ -83,7 +83,7 @@ bool fails_test(const model::Scenario& lock_file, const check::Finding& finding,
 struct Coverage {
   Totals totals = {};
   bool is_replay = false;       // Only saved findings ran.
-  bool stopped_at_bug = false;  // With --fail-fast.
+  bool stopped_at_bug = false;  // With --fail-fast, or at a bug that needs no fault.
   bool was_planned = true;      // False if --budget or a signal ended the planning.
   std::uint64_t unfinished_runs = 0;
   std::size_t planned = 0, planned_not_run = 0, planned_unfinished = 0;

@@ -510,6 +510,12 @@ struct Requirement {
   Origin origin = {};                 // The position of the name.
 };
 
+// Lets the waiters of a simulated driver skip polls. See clients/external/poll_skipper.h.
+struct SleepingWaiters {
+  Duration interval{};    // The mean time from one poll to the next. It is positive.
+  Duration least_wait{};  // An acquire with a shorter wait makes all its polls.
+};
+
 struct Scenario {
   std::string name;
   std::string description;
@@ -548,9 +554,10 @@ struct Scenario {
   std::optional<Duration> max_unused = {};  // The limit for check::Measurement::unused.
   bool has_recorded_faults = false;         // The file's "recorded_faults".
   bool checks_handover = false;             // Set by commands that look for weaknesses.
-  double min_checked = 0.9;                 // The fraction of runs that must be checked.
-  std::uint64_t seeds = 1000;               // The default --seeds for simulated runs.
-  std::optional<double> live_scale = {};    // The default --scale for live runs.
+  std::optional<SleepingWaiters> sleeping_waiters = {};  // No file can set this.
+  double min_checked = 0.9;               // The fraction of runs that must be checked.
+  std::uint64_t seeds = 1000;             // The default --seeds for simulated runs.
+  std::optional<double> live_scale = {};  // The default --scale for live runs.
   std::optional<FindingSource> finding = {};
   std::string file = {};
   std::string text = {};                         // The file's contents, for reports.

@@ -1,6 +1,7 @@
 #include "scenarios/src/plan/plan.h"
 
 #include <algorithm>
+#include <array>
 
 #include "scenarios/src/plan/application_trials.h"
 #include "scenarios/src/plan/call_sequences.h"
@@ -15,16 +16,22 @@ namespace {
 
 std::vector<PlannedTrial> lock_trials(const Subject& subject, const FaultFilter& filter) {
   const TrialParts parts(subject);
-  std::vector<PlannedTrial> plan = site_trials(subject, parts);
-  const auto workloads = workload_trials(subject, parts);
-  const auto situations = situation_trials(subject, parts);
-  const auto first_site =
-      std::ranges::find_if(plan, [](const PlannedTrial& one) { return !one.site.empty(); });
-  plan.insert(first_site, workloads.begin(), workloads.end());
-  plan.insert(plan.end(), situations.begin(), situations.end());
-  std::ranges::move(sequence_trials(subject, parts), std::back_inserter(plan));
-  std::ranges::move(many_keys_trials(subject, parts), std::back_inserter(plan));
-  std::ranges::move(pair_trials(subject, parts, filter), std::back_inserter(plan));
+  std::array sources{site_trials(subject, parts), situation_trials(subject, parts),
+                     sequence_trials(subject, parts), many_keys_trials(subject, parts),
+                     pair_trials(subject, parts, filter)};
+
+  // The workloads in which the sites were found are the first trials of their source.
+  std::vector<PlannedTrial> plan;
+  std::ranges::copy_if(sources.front(), std::back_inserter(plan), &PlannedTrial::has_sites);
+  std::erase_if(sources.front(), [](const PlannedTrial& one) { return one.has_sites; });
+  std::ranges::move(workload_trials(subject, parts), std::back_inserter(plan));
+
+  const std::size_t rounds = std::ranges::max_element(sources, {}, std::ranges::size)->size();
+  for (std::size_t round = 0; round < rounds; ++round) {
+    for (std::vector<PlannedTrial>& source : sources) {
+      if (round < source.size()) plan.push_back(std::move(source[round]));
+    }
+  }
   return plan;
 }
 

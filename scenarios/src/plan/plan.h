@@ -5,6 +5,8 @@
 // 3. The situations that no site leads to, such as a failover or a wrong clock. See situations.h.
 // 4. The short sequences of calls (call_sequences.h), and many keys at once (many_keys.h).
 // 5. A sample of the pairs of faults. See fault_pairs.h.
+//
+// After the workloads, these sources take turns, so that the first bug comes early in any of them.
 #pragma once
 
 #include <cstdint>

@@ -5,6 +5,7 @@ namespace holdfast::plan {
 std::unique_ptr<const Probe> probe(std::optional<model::Scenario> scenario, Recording recording) {
   if (!scenario) return nullptr;
   auto made = std::make_unique<Probe>(std::move(*scenario));
+  made->run.end_if_stuck();
   if (recording == Recording::events) {
     made->jobs = made->run.run(kTrialSeed).jobs;
     return made;

@@ -118,7 +118,7 @@ class Situations : TrialParts {
   void add_long_work() {
     add("work beyond the TTL",
         workload({holder(has_watchdog ? 350 : 150), waiter(has_watchdog ? 150 : 90)}))
-        .trial.workload.keeps_long_waits = true;
+        .trial.workload.makes_every_poll = true;
   }
 
   // Adds trials in which A's protected code throws, or its request is cancelled. A newcomer then

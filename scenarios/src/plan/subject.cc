@@ -20,6 +20,7 @@
 #include "scenarios/src/model/text/duration.h"
 #include "scenarios/src/model/text/nearest_name.h"
 #include "scenarios/src/model/write/write.h"
+#include "scenarios/src/plan/sleeping_waiters.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 
 namespace holdfast::plan {
@@ -190,10 +191,14 @@ Workload measure_workload(const model::Scenario& scenario) {
   const history::History& history = seen->history();
   const history::Event& end = history.events.back();
 
+  // Only the file's own lock is tried with sleeping waiters.
+  const bool has_other_locks = std::ranges::any_of(scenario.clients, [&](const auto& client) {
+    return driver_of(scenario, client) != scenario.lock.driver();
+  });
   Workload workload{.clients = scenario.clients,
                     .active_ms = 1 + to_ms(Duration(end.at)),
                     .until_ms = to_ms(scenario.until),
-                    .keeps_long_waits = true};
+                    .makes_every_poll = has_other_locks};
   for (const auto& lock : history.setup.locks) {
     workload.keys.push_back(history.resources[lock.resource]);
   }
@@ -270,48 +275,6 @@ void probe_lock(Subject& subject) {
       });
 }
 
-// Measures how often a driver's waiter polls, and sets Subject::wait_per_call if that is too often.
-void probe_polling(Subject& subject) {
-  using enum model::Step::Kind;
-  const model::Scenario& scenario = subject.scenario;
-  const history::Waiting waiting = worlds::claims_of(scenario).waiting;
-  const bool ignores_wait =
-      waiting == history::Waiting::once || waiting == history::Waiting::unlimited;
-  if (ignores_wait || is_election(scenario)) return;
-
-  // The holders take all permits for half a TTL, and B waits for one.
-  const std::int64_t ttl = to_ms(scenario.lock.options.ttl);
-  const model::Step take{.kind = acquire, .target = kFirstKey, .wait = Ms(ttl)};
-  const check::Interval measured{Duration(Ms(ttl / 5)).count(), Duration(Ms(ttl / 2)).count()};
-  Workload load{.until_ms = ttl / 2};
-  for (int permit = 0; permit < scenario.lock.permits; ++permit) {
-    load.clients.push_back({.name = unused_name(scenario, load.clients, "A"),
-                            .steps = {take, timed_step(work, ttl), {release, kFirstKey}}});
-  }
-  load.clients.push_back({.name = unused_name(scenario, load.clients, "B"),
-                          .steps = {timed_step(sleep, ttl / 10), take, {release, kFirstKey}}});
-  const auto trial = subject.scenario_of({load});
-  if (!trial || measured.empty()) return;
-
-  // An attempt may have several commands, so count only those that follow a sleep.
-  const auto seen = probe(trial);
-  std::int64_t polls = 0;
-  history::Nanos previous = 0;
-  for (const history::Exchange& one : seen->history().exchanges.value()) {
-    if (one.process != load.clients.size()) continue;
-    const bool follows_sleep = one.begin - std::exchange(previous, one.begin) > check::kBusyGap;
-    if (follows_sleep && one.begin >= measured.begin) ++polls;
-  }
-  if (polls == 0) return;
-
-  // A call that waits for one and a half intervals makes up to three attempts, and so still runs
-  // the lock's own retry loop. That saves work only if more attempts fit between two calls.
-  constexpr int kPollsPerPause = 4;
-  const Duration interval(measured.length() / polls);
-  if (kPollsPerPause * interval >= pause_between_calls(scenario)) return;
-  subject.wait_per_call = std::chrono::ceil<Ms>(interval * 3 / 2);
-}
-
 }  // namespace
 
 std::string trial_text(const model::Scenario& scenario) { return write_workload(scenario).dump(); }
@@ -320,13 +283,9 @@ std::optional<model::Scenario> Subject::scenario_of(const Trial& trial) const {
   const Workload& load = trial.workload;
   if (load.until_ms > to_ms(model::kMaxDuration)) return std::nullopt;
   if (!scenario.application) {
-    std::vector<model::ClientSpec> clients = load.clients;
-    for (model::ClientSpec& client : clients) {
-      if (wait_per_call && !load.keeps_long_waits) {
-        divide_waits(client.steps, *wait_per_call, scenario);
-      }
-    }
-    return with_workload(scenario, std::move(clients), trial.faults, Ms(load.until_ms));
+    auto made = with_workload(scenario, load.clients, trial.faults, Ms(load.until_ms));
+    if (made && !load.makes_every_poll) made->sleeping_waiters = sleeping_waiters;
+    return made;
   }
   model::Scenario loaded = scenario;
   set_load(loaded, trial.load);
@@ -405,7 +364,7 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
   }
 
   if (!scenario.application && !scenario.lock.is_built_in()) probe_lock(subject);
-  if (!scenario.application && scenario.lock.driver()) probe_polling(subject);
+  if (!scenario.application) subject.sleeping_waiters = find_sleeping_waiters(scenario);
 
   // A finding lists these keys first.
   Json document = {{"holdfast", 1},

@@ -63,9 +63,8 @@ struct Subject {
   std::vector<std::string> ignored = {};  // The keys of the file that the search replaces.
   bool has_fixed_key = false;  // The lock cannot hold a second key independently of the first.
   bool answers_held = true;    // False for a driver whose library has no held().
-  // Set if a waiter of this driver polls so often that long waits would dominate a test. Generated
-  // callers then wait only this long in one call, and sleep between their calls.
-  std::optional<Duration> wait_per_call = {};
+  // For the scenarios of scenario_of(). Those of parse() make every poll, as a saved file does.
+  std::optional<model::SleepingWaiters> sleeping_waiters = {};
   bool aborts_on_loss = false;  // The file's "abort_on_loss", which the planned callers follow.
   // Names the pages, the evidence and the findings. It is safe in a path and in a link, and has at
   // most about 100 bytes. See make_names_unique().

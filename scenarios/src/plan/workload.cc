@@ -74,15 +74,6 @@ Step acquire_step(const Scenario& scenario, const std::string& key, Ms wait) {
   return with_wait({StepKind::acquire, key}, wait, scenario);
 }
 
-void divide_waits(std::vector<Step>& steps, Duration per_call, const Scenario& scenario) {
-  for (Step& step : steps) {
-    divide_waits(step.steps, per_call, scenario);
-    if (step.wait <= pause_between_calls(scenario)) continue;
-    step = with_retries(std::move(step), scenario);
-    step.wait_per_call = per_call;
-  }
-}
-
 std::vector<Step> reads_of_all(const Scenario& scenario) {
   std::vector<Step> reads;
   reads.reserve(scenario.guarded.size());

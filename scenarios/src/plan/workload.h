@@ -22,7 +22,7 @@ struct Workload {
   std::vector<std::string> keys = {};  // The lock keys.
   std::int64_t active_ms = 0;          // About how long the clients run without faults.
   std::int64_t until_ms = 0;           // The time limit of the run. It may overflow a Duration.
-  bool keeps_long_waits = false;       // Subject::wait_per_call does not apply.
+  bool makes_every_poll = false;       // Subject::sleeping_waiters does not apply.
 };
 
 // Durations are drawn in whole milliseconds.
@@ -43,9 +43,6 @@ Duration pause_between_calls(const model::Scenario& scenario);
 model::Step acquire_step(const model::Scenario& scenario, const std::string& key, Ms wait);
 // Like acquire_step(), but sets the wait on an existing acquire or acquire_all step.
 model::Step with_wait(model::Step acquire, Ms wait, const model::Scenario& scenario);
-// Lets each acquire among `steps` wait at most `per_call` in one call, and repeat that call.
-void divide_waits(std::vector<model::Step>& steps, Duration per_call,
-                  const model::Scenario& scenario);
 // Returns a read of each guarded resource. A workload with independent keys must have these under
 // one of them, or else all of its keys would count as guarding those resources together.
 std::vector<model::Step> reads_of_all(const model::Scenario& scenario);

@@ -98,7 +98,6 @@ void add_tested_fixes(const plan::Subject& subject, const Scenario& found,
     const plan::Subject fixed{.scenario = std::move(fix.scenario),
                               .workload = subject.workload,
                               .has_fixed_key = subject.has_fixed_key,
-                              .wait_per_call = subject.wait_per_call,
                               .aborts_on_loss = subject.aborts_on_loss};
     search_again(fixed, found, example.finding, options, *tested);
     tested->detail += warning;

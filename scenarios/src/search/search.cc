@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
+#include <exception>
 #include <ranges>
 
 #include "scenarios/src/model/fault_kinds.h"
@@ -53,6 +55,7 @@ struct TrialResult {
   SearchResult sum = {};  // Its `planned` list is empty.
   PlannedRun::State state = PlannedRun::State::unfinished;
   std::vector<check::Finding> violations = {};
+  std::exception_ptr error = nullptr;  // It counts only if the trial is not skipped.
 
   bool ends(const SearchOptions& search) const {
     return std::ranges::any_of(violations, search.ends_search);
@@ -75,6 +78,7 @@ struct TrialSettings {
   bool has_sites = false;
   Duration exact_timers_until = Duration::max();
   bool follows_leads = true;
+  bool ends_if_stuck = follows_leads;  // A lead may ask for a long wait.
 };
 
 // Returns true if two callers of one process held the lock, which may hide who wrote its key.
@@ -95,7 +99,7 @@ Example example_of(const check::Finding& finding, const model::Scenario& scenari
   const bool is_bug = finding.is_bug();
   const std::uint64_t rarity = is_bug ? !finding.needs_no_fault : unusualness(scenario.faults);
   example.rank = {
-      .has_late_timers = run.has_late_timers(),
+      .has_late_timers = run.has_late_timers() || run.has_skipped_polls(),
       .is_accepted = options.is_accepted(finding),
       .lacks_keys = !history.setup.evidence.server_keys || has_unknown_writer(history, finding),
       .has_second_cause = !is_bug && finding.is_overdetermined,
@@ -115,7 +119,14 @@ TrialResult run_trial(const std::optional<model::Scenario>& scenario, const Sear
 
   simulated::SimRun run(*scenario);
   run.skip_idle_ticks_after(trial.exact_timers_until);
+  if (trial.ends_if_stuck && uses_drivers(*scenario)) run.end_if_stuck();
   const check::CheckResult& checked = run.run(trial.seed);
+  const auto& stalls = checked[check::Check::progress].findings;
+  if (run.has_ended_stuck() && std::ranges::none_of(stalls, &check::Finding::is_bug)) {
+    trial.ends_if_stuck = false;
+    return run_trial(scenario, options, trial);
+  }
+
   result.violations = engine::classify(*scenario, run, checked, options.check);
   const bool was_cut = run.history().events.back().run_end() == history::RunEnd::out_of_budget;
   const bool has_only_limits = std::ranges::all_of(result.violations, &check::Finding::is_limit);
@@ -168,16 +179,56 @@ TrialResult run_planned(const plan::Subject& subject, const SearchOptions& optio
   return result;
 }
 
-// Simulates the trial with this number. Those that follow the plan come from `further`.
-TrialResult run_numbered(const plan::Subject& subject, const SearchOptions& options,
-                         const std::vector<plan::PlannedTrial>& plan,
-                         const plan::FurtherTrials& further, std::uint64_t index) {
-  if (index < plan.size()) return run_planned(subject, options, plan[index].completed(), index);
+TrialResult result_or_error(const std::function<TrialResult()>& run) try {
+  return run();
+} catch (const std::exception&) {
+  return {.error = std::current_exception()};
+}
 
-  const plan::Trial trial = further(index - plan.size());
-  return run_trial(
-      subject.scenario_of(trial), options,
-      {.index = index, .seed = trial.seed, .exact_timers_until = trial.exact_timers_until});
+plan::Subject with_every_poll(plan::Subject subject) {
+  subject.sleeping_waiters.reset();
+  return subject;
+}
+
+// Returns true if `known` has the example's finding and, for a bug, an id that is at least as wide.
+bool is_covered(const Example& example, const SearchResult& known) {
+  const auto found = known.examples.find(example.finding.key());
+  if (found == known.examples.end()) return false;
+  const Example& best = found->second;
+  return !example.finding.is_bug() ||
+         (best.worst_harm <= example.worst_harm && best.needs_no_fault >= example.needs_no_fault);
+}
+
+// Returns true if `example` would improve on what `known` has in more than its size.
+bool shows_more(const Example& example, const SearchResult& known) {
+  const auto quality = [](const Rank& rank) {
+    return std::tie(rank.is_accepted, rank.lacks_keys, rank.has_second_cause, rank.unusualness,
+                    rank.severity);
+  };
+  return !is_covered(example, known) ||
+         quality(example.rank) < quality(known.examples.at(example.finding.key()).rank);
+}
+
+// Removes the bugs and weaknesses that `trial` had with sleeping waiters. If any of them shows more
+// than is `known`, returns the result of `run_exactly` instead.
+TrialResult confirmed(TrialResult trial, const SearchResult& known,
+                      const std::function<TrialResult()>& run_exactly) {
+  std::vector<Example> news;
+  std::erase_if(trial.sum.examples, [&](const auto& entry) {
+    const Example& example = entry.second;
+    const bool is_inexact = example.rank.has_late_timers && !example.finding.is_limit();
+    if (is_inexact && shows_more(example, known)) news.push_back(example);
+    return is_inexact;
+  });
+  if (news.empty()) return trial;
+
+  // A lock that counts its attempts is known to return late after a sleep.
+  TrialResult exact = run_exactly();
+  std::erase_if(news, [&](const Example& one) {
+    return one.finding.check == check::Check::bounded_calls || is_covered(one, exact.sum);
+  });
+  exact.sum.unconfirmed = std::move(news);
+  return exact;
 }
 
 // Adds the trial with the number `index` to `result`.
@@ -207,6 +258,7 @@ void SearchResult::add(const SearchResult& other) {
   key_gap = std::max(key_gap, other.key_gap);
   exercise = std::max(exercise, other.exercise);
   lacks_sites |= other.lacks_sites;
+  unconfirmed.insert(unconfirmed.end(), other.unconfirmed.begin(), other.unconfirmed.end());
   for (const auto& [kind, count] : other.faults) faults[kind] += count;
   for (const auto& [check, count] : other.checked) checked[check] += count;
   for (const auto& [key, example] : other.examples) keep_best(*this, example);
@@ -297,11 +349,13 @@ std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults) {
 
 SearchResult search(const plan::Subject& subject, const SearchOptions& options) {
   std::vector<plan::PlannedTrial> plan;
+  // A random trial depends too much on its timing to be confirmed, so it makes every poll.
+  const plan::Subject exact = with_every_poll(subject);
   plan::FurtherTrials further;
   const auto make_plan = [&] {
     plan = plan::plan_trials(subject, options.filter);
     const bool goes_on = options.has_random_runs && options.runs > plan.size();
-    if (goes_on) further = plan::further_trials(subject, options.filter, options.seed);
+    if (goes_on) further = plan::further_trials(exact, options.filter, options.seed);
   };
   if (!util::run_unless(options.should_stop, make_plan)) return {.was_planned = false};
   options.on_plan(plan.size());
@@ -310,16 +364,43 @@ SearchResult search(const plan::Subject& subject, const SearchOptions& options) 
   for (const plan::PlannedTrial& one : plan) {
     result.planned.push_back({one.site, one.command, one.fault, one.is_large});
   }
+  std::atomic<bool> skips_faults = false;
+  const auto is_skipped = [&](std::uint64_t index) {
+    return skips_faults && (index >= plan.size() || !plan[index].trial.faults.empty());
+  };
   const auto run = [&](std::uint64_t index) {
-    return run_numbered(subject, options, plan, further, index);
+    if (is_skipped(index)) return TrialResult();
+    return result_or_error([&] {
+      if (index < plan.size()) return run_planned(subject, options, plan[index].completed(), index);
+      const plan::Trial trial = further(index - plan.size());
+      return run_trial(
+          exact.scenario_of(trial), options,
+          {.index = index, .seed = trial.seed, .exact_timers_until = trial.exact_timers_until});
+    });
   };
   const auto add = [&](std::uint64_t index, TrialResult trial) {
+    if (is_skipped(index)) return index < plan.size() ? engine::Next::go_on : engine::Next::stop;
+    if (trial.error) std::rethrow_exception(trial.error);
+
+    bool was_stopped = false;
+    trial = confirmed(std::move(trial), result, [&] {
+      TrialResult again;
+      was_stopped = !util::run_unless(options.should_stop, [&] {
+        again = run_planned(exact, options, plan.at(index).completed(), index);
+      });
+      return again;
+    });
+    if (was_stopped) return engine::Next::stop;
+
+    if (std::ranges::any_of(trial.violations, options.ends_faults)) skips_faults = true;
     add_trial(options, index, std::move(trial), result);
     return result.stopped_at_bug ? engine::Next::stop : engine::Next::go_on;
   };
   const std::uint64_t count =
       options.has_random_runs ? options.runs : std::min<std::uint64_t>(options.runs, plan.size());
   engine::run_trials(count, {options.jobs, options.share, options.should_stop}, run, add);
+  result.skips_faults = skips_faults && !result.stopped_at_bug;
+  result.stopped_at_bug |= skips_faults;
 
   const bool is_filtered = options.filter.removes_planned_trials();
   const auto shows_site = [&](const plan::PlannedTrial& one) {
@@ -327,6 +408,18 @@ SearchResult search(const plan::Subject& subject, const SearchOptions& options) 
   };
   result.lacks_sites = !is_filtered && !plan.empty() && std::ranges::none_of(plan, shows_site);
   return result;
+}
+
+void search_for_unconfirmed(const plan::Subject& subject, SearchOptions options,
+                            SearchResult& result) {
+  const auto is_known = [&](const Example& one) { return is_covered(one, result); };
+  if (result.stopped_at_bug || std::ranges::all_of(result.unconfirmed, is_known)) return;
+
+  options.has_random_runs = false;
+  options.on_run = [&](const auto&) { options.on_progress("repeating the plan with every poll"); };
+  for (const auto& [key, example] : search(with_every_poll(subject), options).examples) {
+    if (!is_known(example)) keep_best(result, example);
+  }
 }
 
 void confirm_design_limits(const plan::Subject& subject, const SearchOptions& options,

@@ -118,6 +118,7 @@ class Shrinker {
   // Repeats all simplifications until none succeeds.
   Example run(Example example) {
     const bool must_last = max_runs_ > 0 && !subject_.scenario.application;
+    if (must_last) shorten_run();
     if (must_last && finding_.is_bug()) {
       anchor_faults();
       lengthen_brief_faults();
@@ -253,6 +254,17 @@ class Shrinker {
     return attempt(path, [&](Json& array) {
       for (std::size_t i = std::min(end, array.size()); i > begin; --i) array.erase(i - 1);
     });
+  }
+
+  // Makes every later attempt cheaper. A stuck waiter would go on polling until the time limit.
+  void shorten_run() {
+    if (finding_.check == check::Check::progress) {
+      const Duration end = Duration(finding_.overlap.end) + subject_.scenario.lock.options.ttl;
+      needs_limit_ = attempt(Path("/until"), [&](Json& until) {
+        until = model::duration_literal(std::chrono::ceil<std::chrono::seconds>(end));
+      });
+    }
+    attempt(Path("/clients"), remove_last_turns);
   }
 
   // Tries to remove all faults, then each half, each quarter, and so on down to single faults.
@@ -489,6 +501,7 @@ class Shrinker {
       }
 
       if (is_one_of(key, {"retry", "wait_per_call"})) continue;  // They belong to "on_failure".
+      if (key == "until" && needs_limit_) continue;
 
       const bool optional = is_one_of(
           key, {"abort_on_loss", "until", "on_failure", "ttl", "after", "nth", "count", "thread",
@@ -519,6 +532,7 @@ class Shrinker {
   // Whether the violation lasted for no time in `best_`.
   bool best_is_instant_ = true;
   bool best_joins_keys_ = true;
+  bool needs_limit_ = false;  // See shorten_run().
   bool stopped_ = false;
 };
 

@@ -21,7 +21,7 @@ def take_results():
 
 @pytest.mark.parametrize("budget", ["--budget 100runs", ""])
 def test_results_do_not_depend_on_jobs_or_shards(budget):
-    write_lock("bare-del", ttl="1s")
+    write_lock("get-then-del", ttl="1s")
     command = f"test lock.json --faults pause {budget}"
     out, results = streams(command, "--jobs=1", status=1)[0], take_results()
     assert (streams(command, "--jobs=3", status=1)[0], take_results()) == (out, results)
@@ -42,15 +42,21 @@ def test_fail_fast_stops_at_the_same_bug_with_any_number_of_jobs():
     assert (streams(command, "--jobs=8", status=1)[0], saved_findings()) == (out, findings)
 
 
+def test_bug_that_needs_no_fault_ends_the_same_search_with_any_number_of_jobs():
+    write_lock("bare-del", ttl="1s")
+    first = streams("test lock.json --jobs=1", status=1)[0], take_results()
+    assert (streams("test lock.json --jobs=8", status=1)[0], take_results()) == first
+
+
 def test_each_lock_of_a_folder_is_searched_with_or_without_shards():
-    write_lock("bare-del")
+    write_lock("get-then-del")
     write_lock("set-nx-px", "correct.json")
     verdict = "failed: lock.json: deleted-by-non-owner\n"
-    assert verdict in holdfast("test . --max-faults 0", status=1).output
+    assert verdict in holdfast("test . --faults pause", status=1).output
     report, _ = take_results()
     assert "**failed** lock: Found 1 bug" in report and "**passed** correct: Found 0 bugs" in report
 
     for shard in "1/2", "2/2":
-        holdfast("test . --max-faults 0 --shard", shard)
+        holdfast("test . --faults pause --shard", shard)
     assert verdict in holdfast("merge reports-out", status=1).output
     assert read(REPORT) == report

@@ -5,7 +5,6 @@ import re
 import pytest
 from harness.locks import ONE_SERVER, driver, judge, plain, search, service, shared_state
 from harness.program import assert_golden, holdfast, read, read_json
-from harness.tables import measure
 
 
 @pytest.mark.long
@@ -67,7 +66,11 @@ def test_single_attempt_with_a_long_ttl_shows_its_bug():
     assert "slow" not in result.text
 
 
-@pytest.mark.parametrize("retry, is_divided", [("50ms", True), ("2s", False)])
-def test_callers_of_a_fast_poller_divide_their_waits(retry, is_divided):
-    measure({"servers": ONE_SERVER, "lock": shared_state(ttl="60s", retry=retry)}, "client crash")
-    assert ('"wait_per_call"' in read("reports-out/test/mylock.evidence/client-crash.json")) == is_divided
+def test_bug_that_needs_no_fault_ends_the_test_unless_it_is_accepted():
+    red = judge("test", {"protocol": "bare-del"}, status=1)
+    assert "faults were not tried" in red.text
+    assert not red.searches[0]["table"] and not red.searches[0]["complete"]
+
+    accepted = {one["id"]: "known" for one in red.findings if one["label"] == "bug"}
+    (whole,) = judge("test", {"protocol": "bare-del"}, accept=accepted).searches
+    assert whole["table"] and whole["complete"] and whole["runs"] > 2 * red.searches[0]["runs"]

@@ -24,7 +24,7 @@ git init --quiet "$work/laptop"
 mkdir "$work/laptop/src"
 cd "$work/laptop/src"
 holdfast new mylock --driver python >/dev/null
-exits_with 1 holdfast test --budget 25runs
+exits_with 1 holdfast test --budget 60runs
 grep '^BUG: deleted-by-non-owner' "$log"
 
 echo "== commit the finding, but no report"

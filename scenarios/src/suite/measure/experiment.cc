@@ -11,9 +11,9 @@ using model::ClientSpec;
 using model::Step;
 using std::chrono::ceil;
 
-// Polls cost a driver real time. If one TTL has over 400 of them, a waiter therefore calls only
-// this often per TTL. That adds up to 1 % of the TTL to an unused time, and no tolerance depends
-// on it.
+// Calls cost a driver real time. If one TTL would have over 400, a caller whose lock does not wait
+// therefore calls only this often. That adds up to 1 % of the TTL to an unused time, and no
+// tolerance depends on it.
 constexpr int kCallsPerTtl = 100, kPollsPerCall = 4;
 
 // A first attempt may only discover a broken connection, and a second the new master.
@@ -48,10 +48,7 @@ void keep_calling(const Stage& stage, Step& acquire) {
 
   const model::LockSpec& lock = stage.subject.scenario.lock;
   const Duration pause = ceil<Ms>(lock.options.ttl / kCallsPerTtl);
-  const Duration poll = stage.subject.wait_per_call.value_or(lock.options.retry);
-  if (lock.driver() == nullptr || kPollsPerCall * poll >= pause) return;
-  acquire.retry = pause;
-  acquire.wait_per_call = stage.subject.wait_per_call;
+  if (lock.driver() != nullptr && kPollsPerCall * lock.options.retry < pause) acquire.retry = pause;
 }
 
 std::vector<Step> holder_steps(const Stage& stage, const Experiment& experiment) {
@@ -201,7 +198,7 @@ Faults Stage::faults_of(const Experiment& experiment) const {
 }
 
 std::optional<model::Scenario> Stage::scenario_of(const Experiment& experiment) const {
-  plan::Workload load{.keys = {parts.key}, .keeps_long_waits = true};
+  plan::Workload load{.keys = {parts.key}};
   const auto add = [&](const std::string& name, std::vector<Step> steps) {
     load.clients.push_back(
         {.name = name, .abort_on_loss = parts.aborts_on_loss, .steps = std::move(steps)});

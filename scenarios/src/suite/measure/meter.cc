@@ -128,12 +128,27 @@ class RowMeter {
 
   // Simulates a run, and adds it to the row's figures. `size` is what it says about the tolerance.
   WitnessPtr run(std::optional<model::Scenario> scenario, std::uint64_t seed, Duration size) {
+    if (scenario && (is_bisecting_ || size == required_)) scenario->sleeping_waiters.reset();
     Observation seen = scenario ? observe(stage_, *scenario, seed, size) : Observation();
+    if (scenario) scenario->sleeping_waiters.reset();
+    if (seen.has_skipped_polls && would_change_row(seen))
+      seen = observe(stage_, *scenario, seed, size);
     result_.has_cut_runs |= !seen.is_complete;
     const auto witness = std::make_shared<const Witness>(
         Witness{std::move(scenario).value_or(model::Scenario()), seed, std::move(seen)});
     if (!witness->scenario.clients.empty()) record(witness, size);
     return witness;
+  }
+
+  // A run with sleeping waiters is no witness. It can only tell that an exact run is not needed.
+  bool would_change_row(const Observation& seen) const {
+    const auto is_new = [&](const check::Finding& bug) {
+      return !result_.bugs.contains(bug.key());
+    };
+    return !result_.witnesses[Column::unused] || seen.has_harm() || !seen.is_complete ||
+           (has_ordered_tokens_ && !seen.has_ordered_tokens) ||
+           std::ranges::any_of(seen.bugs, is_new) ||
+           Duration(seen.measured.unused) > rounded_up(figures_.unused, ttl_);
   }
 
   WitnessPtr run(Experiment experiment) {
@@ -165,6 +180,7 @@ class RowMeter {
                    return std::chrono::abs(hold.end - *seen.promotion) < kSpreadOfElections;
                  });
     is_tested_ |= seen.has_harm() || (did_work && seen.is_complete);
+    if (seen.has_skipped_polls) return;
 
     ByColumn<WitnessPtr>& witnesses = result_.witnesses;
     if (!witnesses[Column::unused] || Duration(seen.measured.unused) > figures_.unused) {
@@ -274,6 +290,7 @@ class RowMeter {
     if (required_) guesses.push_back(*required_);
 
     Duration safe{}, harmful = size;
+    is_bisecting_ = true;
     while (!guesses.empty() || rounded_down(harmful - Duration(1)) > safe) {
       experiment.size =
           std::max(rounded_down((safe + harmful) / 2), rounded_down(safe + step_of(safe)));
@@ -284,6 +301,7 @@ class RowMeter {
       if (experiment.size <= safe || experiment.size >= harmful) continue;
       (attack(experiment) ? harmful : safe) = experiment.size;
     }
+    is_bisecting_ = false;
     figures_.tolerance = safe;
   }
 
@@ -469,8 +487,9 @@ class RowMeter {
 
   RowMeasurement result_;
   Figures figures_;
-  Duration harmful_size_{};  // The smallest so far, once a run had harm.
-  bool is_close_ = false;    // In the current find_overlap(), a hold has ended near a promotion.
+  Duration harmful_size_{};    // The smallest so far, once a run had harm.
+  bool is_close_ = false;      // In the current find_overlap(), a hold has ended near a promotion.
+  bool is_bisecting_ = false;  // A run without harm decides a figure, so no waiter may sleep.
   bool is_tested_ = false, has_ordered_tokens_ = true;
 };
 

@@ -204,7 +204,13 @@ std::string render_overview(const TestResult& search, bool is_verbose) {
     text += paragraph("Some runs met a design limit, as they would with a correct lock: " +
                       report::listed(limits) + ".");
   }
-  if (search.result.stopped_at_bug) text += "Stopped at the first bug, because of --fail-fast.\n";
+  if (search.result.skips_faults) {
+    text +=
+        "A bug needs no fault, so further faults were not tried. Fix or accept it to get the "
+        "table.\n";
+  } else if (search.result.stopped_at_bug) {
+    text += "Stopped at the first bug, because of --fail-fast.\n";
+  }
   if (!std::ranges::all_of(search.findings, &ExplainedExample::complete)) {
     text += "The search ended before every finding was fully analysed.\n";
   }

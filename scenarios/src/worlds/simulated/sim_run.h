@@ -57,7 +57,12 @@ class SimRun {
   // Lets later runs wake an idle driver late, from this simulated time on. That is much faster if
   // its library has a timer wheel, but such a run may differ from the normal run of its seed.
   void skip_idle_ticks_after(Duration time);
-  bool has_late_timers() const;  // Returns true if the last run has woken a driver late.
+  bool has_late_timers() const;    // Returns true if the last run has woken a driver late.
+  bool has_skipped_polls() const;  // Likewise for Scenario::sleeping_waiters.
+  // Lets later runs end once no fault is left, and every caller has been in one acquire call for
+  // twice as long as a lock may stall. A lock that blocks would go on polling until the time limit.
+  void end_if_stuck();
+  bool has_ended_stuck() const;
 
   // Reports every failpoint hit of later runs. The history has only those that trigger a fault. A
   // driver's command is reported twice: by its number alone, and then with its name.

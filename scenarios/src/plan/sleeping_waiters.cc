@@ -1,0 +1,141 @@
+#include "scenarios/src/plan/sleeping_waiters.h"
+
+#include <algorithm>
+#include <numeric>
+#include <span>
+
+#include "reports/check/thresholds.h"
+#include "reports/diagnose/record.h"
+#include "scenarios/src/model/read/parse.h"
+#include "scenarios/src/plan/probe.h"
+#include "scenarios/src/plan/workload.h"
+
+namespace holdfast::plan {
+namespace {
+
+// The mean of this many intervals with full jitter is seldom off by a factor of two.
+constexpr std::size_t kSampledIntervals = 8;
+
+// No planned waiter is kept out for longer than the table's longest job, which has ten TTLs. The
+// other limit keeps this probe within a few seconds.
+constexpr int kLongestWaitInTtls = 10, kMostProbedPolls = 5'000;
+
+// Returns a run in which holders take all permits, and the last client calls twice: it gives up
+// after a fifth of a TTL, and then waits. The holders release or crash after `hold`.
+std::optional<model::Scenario> contended_run(const model::Scenario& lock_file, Duration hold,
+                                             bool has_crash) {
+  using enum model::Step::Kind;
+  const std::int64_t ttl = to_ms(lock_file.lock.options.ttl), held = 1 + to_ms(hold);
+  const auto take = [](std::int64_t wait) {
+    return model::Step{.kind = acquire,
+                       .target = kFirstKey,
+                       .wait = Ms(wait),
+                       .on_failure = model::Step::OnFailure::skip};
+  };
+  const model::Step give_back{release, kFirstKey};
+
+  std::vector<model::ClientSpec> clients;
+  std::vector<model::FaultSpec> faults;
+  for (int permit = 0; permit < lock_file.lock.permits; ++permit) {
+    const std::string name = unused_name(lock_file, clients, "A");
+    clients.push_back({.name = name, .steps = {take(ttl), timed_step(work, held), give_back}});
+    if (has_crash)
+      faults.push_back({.effect = model::Crash{}, .target = name, .when = {.at = Ms(held)}});
+  }
+  clients.push_back({.name = unused_name(lock_file, clients, "B"),
+                     .steps = {timed_step(sleep, ttl / 20), take(ttl / 5), give_back,
+                               take(held + 3 * ttl), give_back}});
+
+  // Without a watchdog, only a stopped clock keeps a key for that long.
+  if (!has_crash && !lock_file.lock.options.watchdog) {
+    for (const std::string& server : server_names(lock_file)) {
+      faults.push_back({model::ClockChange{model::ClockChange::Mode::freeze},
+                        server,
+                        "",
+                        {.at = Ms(1)},
+                        Ms(held + ttl)});
+    }
+  }
+  return with_workload(lock_file, clients, faults, Ms(held + 2 * ttl));
+}
+
+// Returns the times between the polls of the last client's longest call. A poll may have several
+// commands, so only one that follows a sleep begins another.
+std::vector<Duration> poll_intervals(const Probe& seen) {
+  const report::Record record(seen.history());
+  const std::size_t waiter = seen.scenario.clients.size();
+  check::Interval call;
+  for (const report::Grant& grant : record.all_grants()) {
+    const check::Interval time{grant.called.at,
+                               grant.returned.happened() ? grant.returned.at : record.end};
+    if (grant.actor == waiter && time.length() > call.length()) call = time;
+  }
+
+  std::vector<Duration> intervals;
+  history::Nanos poll = call.begin, answered = call.begin;
+  for (const history::Exchange& one : seen.history().exchanges.value()) {
+    if (one.process != waiter || one.begin < call.begin || one.end > call.end) continue;
+    if (one.begin - std::exchange(answered, one.end) <= check::kBusyGap) continue;
+    intervals.emplace_back(one.begin - std::exchange(poll, one.begin));
+  }
+  return intervals;
+}
+
+Duration mean_of(std::span<const Duration> times) {
+  return std::reduce(times.begin(), times.end()) / std::ssize(times);
+}
+
+// Repeats the run with sleeping waiters. Returns true if each acquire ends as it did, within
+// `slack`.
+bool is_same_when_sleeping(const Probe& exact, model::SleepingWaiters settings, Duration slack) {
+  model::Scenario scenario = exact.scenario;
+  scenario.sleeping_waiters = settings;
+  const auto sleeping = probe(std::move(scenario));
+  const report::Record first(exact.history()), second(sleeping->history());
+  return std::ranges::equal(
+      first.all_grants(), second.all_grants(), [&](const auto& one, const auto& other) {
+        return one.id == other.id && one.acquired == other.acquired &&
+               one.returned.happened() == other.returned.happened() &&
+               std::chrono::abs(Duration(one.returned.at - other.returned.at)) <= slack;
+      });
+}
+
+}  // namespace
+
+std::optional<model::SleepingWaiters> find_sleeping_waiters(const model::Scenario& lock_file) {
+  if (lock_file.lock.driver() == nullptr || is_election(lock_file)) return std::nullopt;
+  const Duration ttl = lock_file.lock.options.ttl;
+  const auto crash = probe(contended_run(lock_file, ttl * 9 / 10, /*has_crash=*/true));
+  const std::vector<Duration> first = crash ? poll_intervals(*crash) : std::vector<Duration>();
+  if (first.size() < 2 * kSampledIntervals) return std::nullopt;
+
+  const Duration longest = std::max(kLongestWaitInTtls * ttl, 2 * lock_file.work.value_or(ttl));
+  const Duration hold =
+      mean_of(first) * std::min<std::int64_t>(longest / mean_of(first), kMostProbedPolls);
+  const auto release = probe(contended_run(lock_file, std::max(hold, ttl), /*has_crash=*/false));
+  if (!release) return std::nullopt;
+
+  // A waiter that stops polling before the release has taken the key, or given up. Its longest
+  // call begins a quarter of a TTL after the hold.
+  const std::vector<Duration> measured = poll_intervals(*release);
+  const std::span intervals(measured);
+  const bool is_patient = std::reduce(intervals.begin(), intervals.end()) > hold - ttl / 2;
+  if (!is_patient || intervals.size() < 2 * kSampledIntervals) return std::nullopt;
+  const bool backs_off =
+      mean_of(intervals.last(kSampledIntervals)) > 2 * mean_of(intervals.first(kSampledIntervals));
+  if (backs_off) return std::nullopt;
+
+  // A lock that counts its attempts gives up late if it sleeps. It may still sleep in the long
+  // waits, which are meant to end with a grant.
+  const Duration slack = std::ranges::max(intervals);
+  for (const Duration least_wait : {Duration(), 3 * ttl}) {
+    const model::SleepingWaiters settings{mean_of(intervals), least_wait};
+    if (is_same_when_sleeping(*crash, settings, slack) &&
+        is_same_when_sleeping(*release, settings, slack)) {
+      return settings;
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace holdfast::plan

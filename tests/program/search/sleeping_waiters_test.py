@@ -1,0 +1,49 @@
+"""A search in which waiters skip polls reports what one with every poll reports."""
+
+import pytest
+from harness.locks import driver, judge
+from harness.program import ANY_VERDICT, LOCKS, enter_new_folder, holdfast
+from harness.tables import table
+
+
+def polling(waiter, ttl="3s"):
+    return driver("polling_lock", waiter=waiter) | {"ttl": ttl, "retry": "100ms"}
+
+
+def assert_same_both_ways(test):
+    def results(option):
+        result, rows = test(option), table()
+        return ({one["id"] for one in result.findings if one["label"] != "design limit"},
+                {name: [row.get(cell) for cell in ("one_holder", "tolerance", "data", "bug")] for name, row in rows.items()},
+                {name: row.get("unused") for name, row in rows.items()})
+
+    *sleeping, unused = results("")
+    *exact, exactly_unused = results("--every-poll")
+    assert sleeping == exact
+    assert unused == pytest.approx(exactly_unused, abs=0.21)  # The phase of a poll, and the rounding.
+
+
+def test_figure_and_its_evidence_come_from_a_run_with_every_poll():
+    assert_same_both_ways(lambda option: judge(f"test --row=cancel {option}", polling("jitter")))
+    judge("test --row=cancel", polling("jitter"))
+    row = table()["cancel"]
+    evidence = f"run {row['evidence'][-1]} --allow-exec --set"
+    holdfast(evidence, f"max_unused={row['unused']}s")
+    holdfast(evidence, f"max_unused={row['unused'] - 0.1:.1f}s", status=1)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("waiter, weaknesses", [("backs-off", {"slow-handover"}), ("counts", set())])
+def test_lock_that_notices_a_sleep_keeps_its_verdict(waiter, weaknesses):
+    result = judge("test --max-faults=0", polling(waiter), status=0)
+    assert result.weaknesses == weaknesses
+
+
+@pytest.mark.drivers
+@pytest.mark.parametrize("file", sorted(LOCKS.glob("planted/*.json")), ids=lambda file: file.stem)
+def test_planted_and_correct_locks_have_the_same_findings_and_tables(file):
+    def test(option):
+        enter_new_folder()
+        return holdfast(f"test --jobs=1 --save-in=findings {option}", file, status=ANY_VERDICT)
+
+    assert_same_both_ways(test)
