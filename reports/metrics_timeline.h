@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 #include "reports/explain/text.h"
 
 namespace holdfast::report {

@@ -174,7 +174,7 @@ holdfast_tests(lockcore/random unit holdfast_random_runs
 add_executable(holdfast_random lockcore/random/random_main.cc)
 target_link_libraries(holdfast_random PRIVATE holdfast_warnings holdfast_random_runs)
 
-# Other system tests.
+# Comparisons with real systems, mutants, the soak test and the package.
 add_subdirectory(conformance/fidelity)
 holdfast_tests(conformance/kernel long-live holdfast_sim)
 add_subdirectory(lockcore/mutants)

@@ -5,7 +5,7 @@
 
 #include "reports/check/contract/leases.h"
 #include "reports/check/index/contract_input.h"
-#include "reports/diagnose/application_harm.h"
+#include "reports/check/record/application_harm.h"
 
 namespace holdfast::check {
 namespace {

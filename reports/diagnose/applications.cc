@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "reports/diagnose/application_harm.h"
+#include "reports/check/record/application_harm.h"
 #include "reports/diagnose/lost_locks.h"
 
 namespace holdfast::report {

@@ -3,7 +3,7 @@
 
 #include "reports/check/check_result.h"
 #include "reports/check/finding.h"
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 
 namespace holdfast::report {
 

@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "reports/check/finding.h"
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 
 namespace holdfast::report {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 
 namespace holdfast::report {
 

@@ -1,7 +1,7 @@
 // Finds where a lock's bug came from, whether or not its cause is known.
 #pragma once
 
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 
 namespace holdfast::report {
 

@@ -6,7 +6,7 @@
 #include <map>
 #include <tuple>
 
-#include "reports/diagnose/effects.h"
+#include "reports/check/record/effects.h"
 #include "reports/explain/text.h"
 
 namespace holdfast::report {

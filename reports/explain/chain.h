@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "reports/check/finding.h"
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 #include "reports/explain/text.h"
 #include "reports/report.h"
 

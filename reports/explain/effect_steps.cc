@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "reports/diagnose/effects.h"
+#include "reports/check/record/effects.h"
 
 namespace holdfast::report {
 

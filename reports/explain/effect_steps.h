@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 #include "reports/explain/chain.h"
 #include "reports/explain/text.h"
 

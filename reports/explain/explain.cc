@@ -5,8 +5,8 @@
 
 #include <utility>
 
+#include "reports/check/record/record.h"
 #include "reports/diagnose/diagnose.h"
-#include "reports/diagnose/record.h"
 #include "reports/explain/commands.h"
 #include "reports/explain/effect_steps.h"
 #include "reports/explain/explainers.h"

@@ -7,7 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "reports/diagnose/effects.h"
+#include "reports/check/record/effects.h"
 #include "reports/explain/text.h"
 
 namespace holdfast::report {

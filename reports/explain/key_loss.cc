@@ -8,7 +8,7 @@
 #include <string>
 
 #include "reports/check/contract/leases.h"
-#include "reports/diagnose/effects.h"
+#include "reports/check/record/effects.h"
 #include "reports/diagnose/lost_locks.h"
 #include "reports/explain/effect_steps.h"
 #include "reports/explain/failover.h"

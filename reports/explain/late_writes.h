@@ -1,7 +1,7 @@
 // Determines what a holder did after its lease had ended.
 #pragma once
 
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 #include "reports/explain/text.h"
 
 namespace holdfast::report {

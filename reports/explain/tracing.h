@@ -2,7 +2,7 @@
 #pragma once
 
 #include "reports/check/checker.h"
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 #include "reports/explain/chain.h"
 #include "reports/explain/text.h"
 

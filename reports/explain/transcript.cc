@@ -10,7 +10,7 @@
 
 #include "reports/check/contract/conditions.h"
 #include "reports/check/index/contract_input.h"
-#include "reports/diagnose/effects.h"
+#include "reports/check/record/effects.h"
 #include "reports/explain/commands.h"
 #include "reports/explain/text.h"
 

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 #include "reports/report.h"
 
 namespace holdfast::report {

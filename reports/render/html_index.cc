@@ -7,7 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 #include "reports/explain/harm.h"
 #include "reports/explain/text.h"
 #include "reports/render/html.h"

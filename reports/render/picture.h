@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 #include "reports/explain/text.h"
 #include "reports/report.h"
 

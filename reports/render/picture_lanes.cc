@@ -8,7 +8,7 @@
 #include <span>
 #include <utility>
 
-#include "reports/diagnose/effects.h"
+#include "reports/check/record/effects.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/text.h"
 #include "reports/render/picture.h"

@@ -8,7 +8,7 @@
 #include <map>
 #include <set>
 
-#include "reports/diagnose/effects.h"
+#include "reports/check/record/effects.h"
 #include "reports/explain/explain.h"
 #include "reports/explain/text.h"
 #include "reports/render/escape.h"

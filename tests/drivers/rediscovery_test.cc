@@ -1,4 +1,4 @@
-// Checks that the search finds known library bugs from the fault-free scenarios in explore/.
+// Checks that the search finds known library bugs from lock files alone.
 #include <gtest/gtest.h>
 
 #include <algorithm>

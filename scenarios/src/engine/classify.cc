@@ -7,7 +7,7 @@
 #include <sstream>
 #include <tuple>
 
-#include "reports/diagnose/application_harm.h"
+#include "reports/check/record/application_harm.h"
 #include "reports/diagnose/diagnose.h"
 #include "scenarios/src/model/fault_kinds.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 #include "reports/report.h"
 #include "scenarios/src/model/model.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"

@@ -6,7 +6,7 @@
 #include <ranges>
 #include <set>
 
-#include "reports/diagnose/application_harm.h"
+#include "reports/check/record/application_harm.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/plan/draw.h"
 #include "scenarios/src/plan/site_trials.h"

@@ -4,8 +4,8 @@
 #include <numeric>
 #include <span>
 
+#include "reports/check/record/record.h"
 #include "reports/check/thresholds.h"
-#include "reports/diagnose/record.h"
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/plan/probe.h"
 #include "scenarios/src/plan/workload.h"

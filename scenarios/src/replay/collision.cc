@@ -10,7 +10,7 @@
 #include <set>
 #include <sstream>
 
-#include "reports/diagnose/application_harm.h"
+#include "reports/check/record/application_harm.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/clients/external/description.h"

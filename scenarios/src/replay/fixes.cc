@@ -12,8 +12,8 @@
 #include <set>
 #include <utility>
 
+#include "reports/check/record/record.h"
 #include "reports/diagnose/diagnose.h"
-#include "reports/diagnose/record.h"
 #include "reports/explain/explain.h"
 #include "reports/render/outcome.h"
 #include "reports/text/plain_text.h"

@@ -8,8 +8,8 @@
 #include <string>
 #include <utility>
 
+#include "reports/check/record/effects.h"
 #include "reports/diagnose/diagnose.h"
-#include "reports/diagnose/effects.h"
 #include "reports/explain/explain.h"
 #include "scenarios/src/model/trigger.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"

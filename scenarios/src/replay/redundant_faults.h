@@ -1,7 +1,7 @@
 // Finds the faults that a violation does not need, by simulating variants of its run.
 #pragma once
 
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 #include "reports/report.h"
 #include "scenarios/src/model/model.h"
 

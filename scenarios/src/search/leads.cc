@@ -1,6 +1,6 @@
 #include "scenarios/src/search/leads.h"
 
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/plan/trial_parts.h"
 

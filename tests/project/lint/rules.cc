@@ -147,6 +147,7 @@ Findings nondeterminism(const SourceFile& file) {
       "scenarios/src/engine/runner.cc",
       "scenarios/src/run/scenario_runs.cc",
       "scenarios/src/run/scenario_result.cc",
+      "scenarios/src/plan/",
       "scenarios/src/search/",
       "scenarios/src/cli/",
       "tests/"};

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 
 namespace holdfast::suite {
 namespace {

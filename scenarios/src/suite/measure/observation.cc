@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 #include "scenarios/src/engine/classify.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 

@@ -24,7 +24,7 @@ struct NotSimulated : std::runtime_error {
 };
 
 // Returns why the keys that would be inferred for the scenario's lock are not to be trusted, or "".
-// Simulates each lock only once; see common/key_probe.h. Thread-safe.
+// Simulates each lock only once; see key_probe.h. Thread-safe.
 std::string probe_keys(const model::Scenario& scenario);
 
 class SimRun {

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 
 namespace holdfast::report {
 

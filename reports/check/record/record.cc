@@ -1,4 +1,4 @@
-#include "reports/diagnose/record.h"
+#include "reports/check/record/record.h"
 
 #include "reports/check/index/contract_input.h"
 #include "reports/check/index/timeline_builder.h"

@@ -1,10 +1,10 @@
-#include "reports/diagnose/application_harm.h"
+#include "reports/check/record/application_harm.h"
 
 #include <cstdlib>
 #include <map>
 #include <set>
 
-#include "reports/diagnose/effects.h"
+#include "reports/check/record/effects.h"
 
 namespace holdfast::report {
 namespace {

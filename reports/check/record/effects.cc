@@ -1,4 +1,4 @@
-#include "reports/diagnose/effects.h"
+#include "reports/check/record/effects.h"
 
 #include <algorithm>
 #include <cstdlib>
