@@ -68,9 +68,9 @@ def replays(output):
 
 @pytest.mark.long
 def test_each_file_gets_its_own_reports_and_replay():
-    write_all(BARE_DEL)
+    write_all(CORRECT | {"lock": {"protocol": "setnx-expire", "ttl": "2s"}})
     for options in ([], ["--save-in=saved"]):
-        result = holdfast("test --max-faults 0", *options, status=1)
+        result = holdfast("test --faults crash --max-faults 1", *options, status=1)
         check_links()
         assert len(list(Path().glob("reports-out/test/*.evidence"))) == len(NAMES)
         cases = [one.get("name") for one in ElementTree.XML(read("reports-out/test/junit.xml")).iter("testcase")]

@@ -109,6 +109,28 @@ std::vector<Step> rival_steps(const Stage& stage, const Experiment& experiment,
   return steps;
 }
 
+// Returns true if a server's fault may cost a semaphore only some of its permits. One rival would
+// take another permit, and so never wait for those.
+bool needs_full_demand(const Stage& stage, const Experiment& experiment) {
+  const FaultForm& form = *experiment.form;
+  return stage.subject.scenario.lock.permits > 1 && experiment.heals &&
+         !experiment.rivals.empty() && form.target == FaultForm::Target::servers &&
+         experiment.size == Duration() && form.promotes_after == Duration();
+}
+
+// Returns the steps of a rival that does the user's job again and again, for over a TTL.
+std::vector<Step> busy_rival_steps(const Stage& stage, const Experiment& experiment) {
+  constexpr std::int64_t kMostJobs = 100;  // This bounds the cost of a very short job.
+  const Duration ttl = stage.parts.ttl;
+  Rival rival = experiment.rivals.front();
+  rival.job = std::min(stage.subject.scenario.work.value_or(ttl), ttl / 2);
+  const std::vector<Step> once = rival_steps(stage, experiment, rival);
+  return {once.front(),
+          {.kind = Step::Kind::repeat,
+           .times = static_cast<int>(std::min(1 + ttl / *rival.job, kMostJobs)),
+           .steps = {once.begin() + 1, once.end()}}};
+}
+
 // Returns how long A waits for a reply that never comes, if it gives up within a TTL.
 std::optional<Duration> measure_timeout(const Stage& stage) {
   const model::LockSpec& lock = stage.subject.scenario.lock;
@@ -208,6 +230,10 @@ std::optional<model::Scenario> Stage::scenario_of(const Experiment& experiment) 
   }
   for (std::size_t i = 0; i < experiment.rivals.size(); ++i) {
     add(rival_name(i), rival_steps(*this, experiment, experiment.rivals[i]));
+  }
+  for (int permit = 1;
+       needs_full_demand(*this, experiment) && permit <= subject.scenario.lock.permits; ++permit) {
+    add("N" + std::to_string(permit), busy_rival_steps(*this, experiment));
   }
 
   // A lock may leave the key of each earlier job to expire.
