@@ -44,6 +44,7 @@ def test_lock_that_notices_a_sleep_keeps_its_verdict(waiter, weaknesses):
 def test_planted_and_correct_locks_have_the_same_findings_and_tables(file):
     def test(option):
         enter_new_folder()
-        return holdfast(f"test --jobs=1 --save-in=findings {option}", file, status=ANY_VERDICT)
+        # With their own retry delay, these locks poll too seldom to sleep.
+        return holdfast(f"test --jobs=1 --save-in=findings --set lock.retry=80ms {option}", file, status=ANY_VERDICT)
 
     assert_same_both_ways(test)

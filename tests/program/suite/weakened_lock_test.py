@@ -146,4 +146,5 @@ def test_failed_try_that_keeps_its_first_key_is_a_bug_too():
     write("mylock.json", record_correct_twin("two_keys"))
     result = holdfast("test mylock.json --max-faults 0", status=1)
     assert "progress" in result.bugs  # It needs no fault, so nothing excuses it.
+    holdfast("test mylock.json --row", "no fault", status=1)
     assert "no fault" in rows_that_are("worse")

@@ -99,8 +99,9 @@ def test_shared_token_is_no_cause_of_a_delete_that_compares_nothing():
 
 @pytest.mark.long
 def test_correct_release_is_not_blamed_for_an_overwritten_key():
-    result = search(driver("one_mistake", mistake="renews-by-set", watchdog=True), "--faults pause")
-    assert_bug(result, "renewal-recreates-key", "also shows overwritten-by-non-owner", "return self.client.set(")
+    result = judge("test --faults pause", driver("one_mistake", mistake="renews-by-set", watchdog=True))
+    assert_bug(result, "overwritten-by-non-owner", "return self.client.set(")
+    assert "renewal-recreates-key" in {other["cause"] for other in result.findings[0]["also"]}
 
 
 def test_refused_caller_has_no_shared_token():
