@@ -97,8 +97,8 @@ part_fast() {
   {
     {
       renice -n 5 -p "$BASHPID" >/dev/null
-      # The tests of a file share searches. The C++ tests use the time in which a search leaves a core idle.
-      run_pytest simulated "$fast and not live" --dist loadfile >&3 | run_tests release unit
+      run_pytest simulated "$fast and not live" --dist loadfile || status=1  # The tests of a file share searches.
+      run_tests release unit && exit "$status"
     } >&3 | {
       run_pytest live "$fast and live" || status=1
       run_tests release live && exit "$status"
