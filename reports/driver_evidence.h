@@ -45,6 +45,7 @@ struct SourceLocation {
   std::uint32_t first_line = 0;
   std::vector<RequestStep> steps = {};  // In chronological order. Only applications have them.
   bool is_background = false;  // A call was in progress, but another thread or task was the sender.
+  std::string note = {};  // What the line has to do with the finding, if it is not to blame itself.
 };
 
 // A line that a driver wrote to its standard output or error.

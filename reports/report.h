@@ -66,6 +66,7 @@ struct Transcript {
     bool is_in_call = false;
     bool is_faulty = false;
     std::string line = {};  // The code that sent the command, such as "lock.py:21". May be empty.
+    bool is_wait = false;   // `line` is where the harmed caller waits.
   };
   std::string note = {};  // Such as which callers share a process. May be empty.
   std::vector<Row> rows = {};
@@ -160,8 +161,9 @@ struct ScenarioResult {
   std::string expectation_text;  // For example, "stale-write violated".
   std::string verdict_text;      // For example, "violated in 1,000 of 1,000".
   bool met = false;
-  bool is_fenced = false;    // It has guarded resources, and they all check fencing tokens.
-  bool starved = false;      // No run had a violation, but a client starved in one.
+  bool is_fenced = false;  // It has guarded resources, and they all check fencing tokens.
+  bool starved =
+      false;  // A client starved in a run without a violation, or the lock was unused for minutes.
   bool has_warning = false;  // `verdict_text` must be shown even after a pass.
   // True if a signal ended the scenario early. It then counts as neither passed nor failed.
   bool interrupted = false;
@@ -172,6 +174,7 @@ struct ScenarioResult {
   // The largest Measurement::unused of the runs, or 0 if it is negligible.
   history::Nanos unused = 0;
   bool is_unused_too_long = false;  // It exceeds "max_unused". `replay` then shows that run.
+  std::string unused_remedy = {};   // A tested change that shortens `unused`, if that is too long.
   std::string vacuous_reason = {};
   // Set if `vacuous_reason` is about an entry of `requires`.
   std::string unmet_requirement = {};

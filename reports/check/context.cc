@@ -1,5 +1,6 @@
 #include "reports/check/context.h"
 
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -33,20 +34,54 @@ void CheckContext::apply_contract() {
   breaches_ = judge(workspace.calls);
 }
 
+// Records that `later` got a lock while `earlier` was in its critical section. If their locks
+// differ, neither lock has failed its caller.
+void CheckContext::add_overlap(const contract::Breach& breach, const Grant& earlier,
+                               const Grant& later) {
+  const bool knew_of_loss = later.section.empty() && !later.left_at_once();
+  if (knew_of_loss && is_design_limit(breach.excuse)) return;
+
+  Finding& finding = add_violation(earlier.index, later.index);
+  finding.resource = common_resource(*earlier.setup, *later.setup);
+  finding.first = earlier.section;
+  finding.second = later.section;
+  finding.overlap = breach.time;
+  if (earlier.lock == later.lock) {
+    finding.harmed = Property::mutual_exclusion;
+    finding.excuse = breach.excuse;
+    finding.leases_overlap = earlier.window_known && later.window_known &&
+                             earlier.window.end > breach.time.begin &&
+                             (!later.window.empty() || later.left_at_once());
+  }
+
+  // Add the latest other holders of a semaphore.
+  for (const GrantIndex index : timeline.of_lock[later.lock].acquired | std::views::reverse) {
+    if (finding.events.size() > later.setup->permits) break;
+    const Grant& holder = grant(index);
+    if (holder.returned.at > breach.time.begin || holder.section.end <= breach.time.begin) continue;
+    add_event(finding, holder.returned.event);
+    finding.overlap.end = std::min(finding.overlap.end, holder.section.end);
+  }
+  for (const EventIndex end : {earlier.window_end, earlier.section_end, later.section_end}) {
+    add_event(finding, end);
+  }
+}
+
 // Records a breach of the contract as a finding. If the current check has already reported the same
 // two holders, completes that finding instead of adding another.
 void CheckContext::add_breach(const contract::Breach& breach) {
   const Grant& harmed = grant(breach.turn == nullptr ? 0 : breach.turn->id);
   const Grant& rival = grant(breach.rival == nullptr ? 0 : breach.rival->id);
+  if (breach.check == Check::mutual_exclusion) return add_overlap(breach, harmed, rival);
+
   std::vector<Finding>& findings = result[current_->id].findings;
   const auto known = std::ranges::find_if(findings, [&](const Finding& one) {
     return rival.id != 0 && one.harmed == Property::none && one.second_grant == rival.id &&
-           (one.first_grant == harmed.id || rival.setup->permits > 1);
+           one.first_grant == harmed.id;
   });
   const bool is_new = known == findings.end();
 
-  // The checks of two holders have their own, exact rules. A design limit only excuses their
-  // result.
+  // token-order knows the exact order of the grants. A design limit only excuses its result.
   if (is_new && rival.id != 0 && is_design_limit(breach.excuse)) return;
   Finding& finding = is_new ? add_violation(harmed.index, rival.index) : *known;
   finding.harmed = property_of(breach.check);
@@ -61,16 +96,6 @@ void CheckContext::add_breach(const contract::Breach& breach) {
   finding.seen = breach.seen;
   if (call != nullptr) finding.harmed_call = breach.turn->kind_of(*call);
   finding.overlap = breach.time;
-
-  if (breach.check == Check::mutual_exclusion) {
-    finding.leases_overlap = harmed.window_known && rival.window_known;
-    for (const GrantIndex index : timeline.of_lock[rival.lock].acquired) {
-      const Grant& holder = grant(index);
-      if (finding.events.size() > rival.setup->permits || index == rival.index) break;
-      if (holder.section.end > breach.time.begin) add_event(finding, holder.returned.event);
-    }
-    return;
-  }
 
   // Add the events of the call, or else those at the time of the harm.
   if (harmed.returned.at > breach.time.end) finding.events.clear();
@@ -109,9 +134,12 @@ void CheckContext::judge_damage(Finding& finding) const {
     finding.excuse = data_loss(workspace.calls, {0, finding.overlap.end});
   }
 
-  // If the same two holders also violated mutual exclusion, copy the verdict of that finding.
-  const auto holders = [](const Finding& one) {
-    return std::minmax(one.first_grant, one.second_grant);
+  // If the same two holders also violated mutual exclusion, copy the verdict of that finding. The
+  // overlaps of a semaphore differ only in their last holder.
+  const bool is_semaphore = finding.check == Check::lease_exclusion &&
+                            lock(timeline.lock_of(finding.resource)).permits > 1;
+  const auto holders = [&](const Finding& one) {
+    return std::minmax({is_semaphore ? 0 : one.first_grant, one.second_grant});
   };
   const std::vector<Finding>& overlaps = result[Check::mutual_exclusion].findings;
   if (const auto same = std::ranges::find(overlaps, holders(finding), holders);

@@ -94,6 +94,7 @@ class CheckContext {
   void keep_earliest(std::vector<Finding>& findings);
 
   void add_breach(const contract::Breach& breach);
+  void add_overlap(const contract::Breach& breach, const Grant& earlier, const Grant& later);
   void judge_damage(Finding& finding) const;
 
   std::vector<contract::Breach> breaches_;

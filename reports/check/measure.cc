@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "reports/check/accesses.h"
+#include "reports/check/index/bystanders.h"
 
 namespace holdfast::check {
 namespace {
@@ -61,7 +62,9 @@ std::vector<FaultPeriod> list_fault_periods(const CheckContext& context) {
   std::map<std::tuple<std::int64_t, ActorId, NodeId>, const Event*> running;
   std::map<NodeId, Nanos> down_since;
   std::multimap<std::pair<ActorId, NodeId>, std::size_t> delays;  // Positions in `faults`.
+  const Bystanders bystanders(context.history, context.timeline);
   for (const Event& event : context.history.events) {
+    if (event.grant != 0 || bystanders.are_hit_by(event)) continue;
     if (event.is(Kind::fault_fired)) {
       running[{event.fault_number(), event.actor, event.node}] = &event;
     } else if (event.is(Kind::fault_ended)) {

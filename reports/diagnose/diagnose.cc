@@ -1,6 +1,7 @@
 #include "reports/diagnose/diagnose.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -119,9 +120,8 @@ EventIndex find_repeated_write(const Record& record, const Grant& earlier, const
 // Returns the earliest mistake, or else the best excuse, of the holders that overlapped at `at`.
 Diagnosis diagnose_overlap(const Record& record, const std::vector<const Grant*>& holders,
                            Nanos at) {
-  if (holders.size() < 2 || holders.front()->lock != holders.back()->lock) {
-    return {.excuse = Excuse::late_access};
-  }
+  if (holders.size() < 2) return {};
+  if (holders.front()->lock != holders.back()->lock) return {Cause::different_keys};
 
   const Grant &earlier = *holders.end()[-2], &last = *holders.back();
   if (acquired_at_once(record, earlier, last) && excuse_of(record, earlier, at) == Excuse::none) {
@@ -152,19 +152,60 @@ Diagnosis misleading_fault(const Record& record, Nanos at) {
   return {.excuse = loss != Excuse::none ? loss : wrong_clock(record.contract_input, at, 0)};
 }
 
+// Diagnoses wrong data by the last read and the last write of the finding's clients.
+Diagnosis diagnose_unguarded_access(const Record& record, const Finding& finding) {
+  std::map<history::ActorId, const Event*> reads, writes;
+  for (const EventIndex index : record.accesses) {
+    const Event& access = record.event(index);
+    if (access.at > finding.overlap.begin) break;
+    const bool is_involved =
+        access.actor == finding.first_actor || access.actor == finding.second_actor;
+    if (is_involved && access.is_accepted() && access.resource == finding.resource) {
+      (access.is_write() ? writes : reads)[access.actor] = &access;
+    }
+  }
+
+  const auto was_interrupted = [&](EventIndex index) {
+    const Grant* const grant = record.grant(record.event(index).grant);
+    return record.event(index).is_accepted_write() && grant != nullptr &&
+           grant->crashed.happened() && grant->crashed.event == grant->section_end;
+  };
+  if (finding.check == Check::sum && std::ranges::any_of(record.accesses, was_interrupted)) {
+    return {.detail = "A holder crashed after one of its writes.",
+            .remedy = "No lock undoes a write. Make the writes one transaction."};
+  }
+
+  for (const auto& [client, write] : writes) {
+    const Grant* const grant = record.grant(write->grant);
+    if (grant == nullptr || !grant->acquired) return {Cause::no_lock};
+    const check::Interval section = record.grants[grant->outer].section;
+    if (write->at > section.end) return {.excuse = Excuse::late_access};
+    const bool uses_read = finding.check != Check::stale_write && finding.check != Check::runs_once;
+    if (uses_read && reads.contains(client) && reads[client]->at < section.begin) {
+      return {Cause::read_before_lock};
+    }
+  }
+  return {};
+}
+
 // Diagnoses wrong data. The lock is involved only if its earlier holder had lost it.
 Diagnosis diagnose_access(const Record& record, const Finding& finding) {
   const Grant* earlier = record.grant(finding.first_grant);
   const Grant* later = record.grant(finding.second_grant);
-  if (earlier == nullptr || later == nullptr) return {.excuse = Excuse::late_access};
+  if (earlier == nullptr || later == nullptr) return diagnose_unguarded_access(record, finding);
   earlier = &record.grants[earlier->outer];
   later = &record.grants[later->outer];
   if (later->returned.before(earlier->returned)) std::swap(earlier, later);
 
   const bool overlapped = earlier->acquired && earlier->section.end > later->returned.at;
   const bool may_share = earlier->setup->permits > 1 || (earlier->reads && later->reads);
-  if (!overlapped || may_share) return {.excuse = Excuse::late_access};
-  return diagnose_overlap(record, {earlier, later}, later->returned.at);
+  if (overlapped && !may_share)
+    return diagnose_overlap(record, {earlier, later}, later->returned.at);
+  if (finding.check == Check::runs_once && earlier->lock == later->lock &&
+      earlier->release_called.before(later->returned)) {
+    return {Cause::early_unlock};
+  }
+  return diagnose_unguarded_access(record, finding);
 }
 
 // Returns the holder's first renewal during `time` that changed another's key, or created one.
@@ -322,7 +363,12 @@ Diagnosis diagnose_busy_loop(const Record& record, const Finding& finding) {
 Diagnosis find_cause(const Record& record, const Finding& finding) {
   const Check check = finding.check;
   if (finding.seen == Cause::unchecked_write || finding.seen == Cause::gives_up_early) {
-    return {finding.excuse == Excuse::none ? finding.seen : Cause::none};
+    // A call that fails at once with an error has not given up waiting.
+    const Grant* const caller = record.grant(finding.first_grant);
+    const bool has_thrown = caller != nullptr && finding.first.length() <= check::kTransit &&
+                            caller->returned.happened() &&
+                            record.event(caller->returned.event).note != 0;
+    return {finding.excuse == Excuse::none && !has_thrown ? finding.seen : Cause::none};
   }
   if (check::info(check).needs(check::kDeclaration) || check == Check::stale_write) {
     return diagnose_access(record, finding);

@@ -50,6 +50,7 @@ class LostLock {
   std::vector<Loss> losses(EventIndex end) const;
   Diagnosis unless_excused(Diagnosis mistake, Nanos at) const;
   Diagnosis cause_of(const Loss& loss) const;
+  Diagnosis expiry_despite_failover(Nanos at) const;
   bool got_no_reply() const;
   bool ignored_wait() const;
   bool reentered_foreign_key() const;
@@ -132,7 +133,14 @@ const Event& LostLock::last_write(const KeySpan& lost, Nanos at) const {
 std::optional<Diagnosis> LostLock::at(Nanos time) const {
   const std::uint32_t quorum = holder_.setup->quorum;
   const bool has_valid_quorum = quorum >= 1 && quorum <= holder_.setup->nodes.size();
-  if (!record_.history.setup.evidence.server_keys || !has_valid_quorum) return std::nullopt;
+  if (!record_.history.setup.evidence.server_keys || !has_valid_quorum) {
+    // Without the keys, the replies still show an acquire that no server has confirmed.
+    const bool has_asked =
+        !commands_during(record_, holder_.actor, {holder_.called.at, holder_.returned.at}).empty();
+    if (!has_asked || !holder_.acquired || !got_no_reply()) return std::nullopt;
+    return unless_excused({Cause::granted_without_reply, holder_.returned.event, holder_.index},
+                          holder_.returned.at);
+  }
 
   const Loss decisive = losses(index_after(record_, time))[quorum - 1];
   if (decisive.event == kNoEvent) return std::nullopt;
@@ -334,7 +342,25 @@ Diagnosis LostLock::expiry(const KeySpan& key, Nanos at) const {
     unrenewed.remedy =
         "Renew each held key well before it expires, such as after a third of the TTL.";
   }
-  return unless_excused(unrenewed, at);
+  Diagnosis found = unless_excused(unrenewed, at);
+  const bool has_one_master = holder_.setup->nodes.size() == 1;
+  return found.is(Excuse::failover) && has_one_master ? expiry_despite_failover(at) : found;
+}
+
+// Diagnoses a key that has survived a failover, and has lasted for its whole TTL until `at`.
+Diagnosis LostLock::expiry_despite_failover(Nanos at) const {
+  const Nanos written = at - holder_.lease;
+  if (record_.running_from(holder_.actor, written, holder_.lease) > written) {
+    return {.excuse = Excuse::pause};
+  }
+  if (!holder_.watchdog) return {.excuse = Excuse::long_work};
+
+  // Any watchdog that goes on would have tried again within half a TTL.
+  const std::optional<check::Renewal> last = record_.renewal_at(holder_, holder_.section.end);
+  const bool has_stopped = holder_.records_requests && last && !last->succeeded &&
+                           last->returned.at + holder_.lease / 2 < at && !holder_.lost.happened();
+  if (!has_stopped) return {.excuse = Excuse::outage};
+  return {.cause = Cause::not_renewed, .detail = "It sent none after one had failed."};
 }
 
 }  // namespace
@@ -425,8 +451,13 @@ LockCall call_behind(const Record& record, const Event& command) {
     return LockCall::renewal;
   }
 
+  // A release need not wait for its reply, so the next call may begin in the same instant.
   const Grant* const grant = record.grant(command.grant);
-  if (command.call() == Call::release) return LockCall::release;
+  const check::Moment released =
+      record.grants[grant == nullptr ? 0 : grant->previous_of_actor].release_called;
+  const bool is_unawaited =
+      command.is(Kind::key_deleted) && released.happened() && released.at == command.sent_at();
+  if (command.call() == Call::release || is_unawaited) return LockCall::release;
   if (command.call() == Call::acquire || grant == nullptr || !grant->acquired) {
     return LockCall::acquire;
   }

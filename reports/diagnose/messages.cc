@@ -16,10 +16,9 @@ bool is_lock_command(const Record& record, const Message& message) {
          std::ranges::count(kHousekeeping, name_of(message)) == 0;
 }
 
-bool can_cause(const Record& record, const Message& command, const Event& e) {
-  return e.is_command() && e.actor != 0 && !command.is_reply &&
-         std::tuple(command.ran, command.sent, command.node, command.client) ==
-             std::tuple(e.at, e.sent_at(), e.node, record.history.setup.process_of(e.actor));
+bool has_caused(const Message& command, const Event& e) {
+  return e.is_command() && e.actor != 0 && command.client != 0 &&
+         std::tie(command.node, command.ran, command.number) == std::tie(e.node, e.at, e.command);
 }
 
 std::string name_of(const Message& command) {
@@ -27,19 +26,11 @@ std::string name_of(const Message& command) {
   return command.text.substr(0, command.text.find(' '));
 }
 
-// The commands of a pipeline share their times.
-// Of those, the first write creates a key, and the last one changes or deletes it.
-const Message* command_behind(const Record& record, EventIndex index) {
-  if (index == kNoEvent) return nullptr;
-  const Event& e = record.event(index);
-  const Message* found = nullptr;
+const Message* command_behind(const Record& record, const Event& e) {
   for (const Message& command : record.history.messages) {
-    if (!can_cause(record, command, e)) continue;
-    const bool is_better =
-        command.writes && !(found != nullptr && found->writes && e.is(Kind::key_set));
-    if (found == nullptr || is_better) found = &command;
+    if (has_caused(command, e)) return &command;
   }
-  return found;
+  return nullptr;
 }
 
 std::vector<const Message*> commands_during(const Record& record, history::ActorId client,

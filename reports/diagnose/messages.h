@@ -11,15 +11,17 @@ namespace holdfast::report {
 // Returns false for a message that is no command, only sets up a connection, or goes to a server
 // without locks.
 bool is_lock_command(const Record& record, const history::Message& message);
-// Returns true if the command has the sender, the server and the times of the event.
-bool can_cause(const Record& record, const history::Message& command, const Event& e);
+bool has_caused(const history::Message& command, const Event& e);
 
 // Returns the commands that the client's process sent during `time`. An empty interval stands for
 // its one instant.
 std::vector<const history::Message*> commands_during(const Record& record, history::ActorId client,
                                                      check::Interval time);
 // Returns the command that caused an event, or null. `index` may be kNoEvent.
-const history::Message* command_behind(const Record& record, EventIndex index);
+const history::Message* command_behind(const Record& record, const Event& e);
+inline const history::Message* command_behind(const Record& record, EventIndex index) {
+  return index == kNoEvent ? nullptr : command_behind(record, record.event(index));
+}
 std::string name_of(const history::Message& command);  // Such as "GET", or "script".
 
 }  // namespace holdfast::report

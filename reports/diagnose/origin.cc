@@ -1,32 +1,10 @@
 #include "reports/diagnose/origin.h"
 
+#include "reports/check/index/bystanders.h"
 #include "reports/diagnose/messages.h"
 
 namespace holdfast::report {
 namespace {
-
-// The call in which a bug showed. For two holders, it is the later one's acquire.
-struct HarmedCall {
-  HarmedCall(const Record& of, const check::Finding& bug);
-
-  // Returns true if the call certainly sent no command. The recorded messages may be incomplete, so
-  // this also requires that no server executed a command from the caller's process.
-  bool sent_nothing() const;
-  // Returns true if another caller in the same process may have sent the commands.
-  bool shares_commands() const;
-  // Returns the first failed call of the caller's last hold or, if there was none, of the last hold
-  // in its process. May return null.
-  const Event* earlier_failure() const;
-  // Returns the part of Finding::origin that follows the call's name, such as " DEL", or "" if it
-  // is unknown.
-  std::string origin() const;
-
-  const Record& record;
-  const Grant* grant;  // Null if the bug is about no acquire, like a crash before the first.
-  LockCall kind;
-  check::Interval time;
-  std::vector<const history::Message*> sent;  // By the caller's process.
-};
 
 // Returns true if the event ends a call with a failure. An acquire that merely finds the lock taken
 // does not count as a failure.
@@ -38,6 +16,8 @@ bool is_failed_call(const Event& event) {
   return event.is(Kind::renewal_failed) ||
          (event.is(Kind::held_returned) && event.reentry_failed());
 }
+
+}  // namespace
 
 HarmedCall::HarmedCall(const Record& of, const check::Finding& bug)
     : record(of), grant(of.grant(bug.first_grant)), kind(bug.harmed_call), time(bug.first) {
@@ -99,11 +79,11 @@ std::string HarmedCall::origin() const {
   return failure->is(Kind::release_returned) ? " after failed release" : " after failed renewal";
 }
 
-}  // namespace
-
 void identify(const Record& record, check::Finding& bug) {
+  const check::Bystanders bystanders(record.history, record);
   bug.needs_no_fault = std::ranges::none_of(record.history.events, [&](const Event& event) {
-    return (event.is(Kind::fault_fired) || event.changes_clock()) && event.at <= bug.harmed_at();
+    return (event.is(Kind::fault_fired) || event.changes_clock()) && event.at <= bug.harmed_at() &&
+           !bystanders.are_hit_by(event);
   });
 
   if (bug.cause == Cause::none) {

@@ -167,7 +167,7 @@ void Chain::add(EventIndex event, int weight, std::string text) {
 
 void Chain::add(EventIndex event, int weight) {
   if (event >= record_.history.events.size()) return;
-  add(Step{event, weight, describe(record_.history, record_.event(event))});
+  add(Step{event, weight, describe(record_, record_.event(event))});
 }
 
 // Adds a mergeable step, unless the effect was unnecessary or had ended before the finding's
@@ -178,7 +178,7 @@ void Chain::add_effect(EventIndex effect, int weight) {
 
   const std::uint32_t fault = fault_behind(record_, effect);
   Step step{effect, weight,
-            describe(record_.history, record_.event(effect)) + pause_end_text(record_, effect)};
+            describe(record_, record_.event(effect)) + pause_end_text(record_, effect)};
   if (fault != 0) step.faults.insert(fault);
   if (record_.is_split(fault)) step.text = "the network was partitioned";
   step.text += retransmission_text(record_, effect, diagnosis.event);
@@ -251,10 +251,7 @@ void Chain::add_remaining_faults(EventIndex violation, EventIndex end) {
     const EventIndex fired = events.front();
     const bool necessary = replayed && !is_redundant(fault) && events.size() == 1;
     if (necessary && fired < violation) {
-      Step step{fired,
-                weight::kUnexplainedFault,
-                describe(record_.history, record_.event(fired)),
-                {fault}};
+      Step step{fired, weight::kUnexplainedFault, describe(record_, record_.event(fired)), {fault}};
       step.targets.push_back(fmt::format("F{}", fault));
       add(std::move(step));
     } else {

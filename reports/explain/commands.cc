@@ -51,7 +51,7 @@ FaultyCommand command_of(const Record& record, const Suspect& suspect) {
   return {.id = fmt::format("{} {}", sent.call_name(), name_of(*command)),
           .script = command->script,
           .message = static_cast<std::size_t>(command - record.history.messages.data()),
-          .is_in_call = sent.call == Call::acquire || sent.call == Call::release || sent.in_extend,
+          .is_in_call = sent.is_in_call(),
           .process = command->client};
 }
 
@@ -97,7 +97,7 @@ SentCommand::SentCommand(const Record& record, const Message& command, history::
   auto i = static_cast<EventIndex>(std::ranges::lower_bound(all, command.ran, {}, &Event::at) -
                                    all.begin());
   for (; i < all.size() && all[i].at == command.ran; ++i) {
-    if (!can_cause(record, command, all[i])) continue;
+    if (!has_caused(command, all[i])) continue;
     events.push_back(i);
     changed_key |= command.writes && (all[i].changes_key() || all[i].changed_key());
   }

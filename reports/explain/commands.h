@@ -15,7 +15,10 @@ struct SentCommand {
   SentCommand(const Record& record, const history::Message& command, history::ActorId client,
               check::LockIndex lock);
 
-  std::string name() const;            // Such as "GET", or "script".
+  std::string name() const;  // Such as "GET", or "script".
+  bool is_in_call() const {
+    return call == history::Call::acquire || call == history::Call::release || in_extend;
+  }
   std::string_view call_name() const;  // "acquire", "renewal", "release" or "background".
 
   const history::Message* message;

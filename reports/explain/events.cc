@@ -308,6 +308,17 @@ std::string describe(const History& history, const Event& event) {
   return text + note_suffix(history, event);
 }
 
+std::string describe(const Record& record, const Event& event) {
+  std::string text = describe(record.history, event);
+  if (!event.is(Kind::acquire_returned, Kind::write_sent, Kind::read_sent, Kind::access_executed))
+    return text;
+  const std::string full = "token " + token_number(event.fencing_token());
+  const std::size_t at = text.rfind(full);
+  return at == text.npos
+             ? text
+             : text.replace(at, full.size(), "token " + record.fencing_text(event.fencing_token()));
+}
+
 std::string describe_several(const History& history, const Event& event,
                              const std::vector<std::string>& targets) {
   const std::string names = listed(targets);

@@ -43,7 +43,7 @@ std::string holder_text(const Record& record, history::ActorId actor, history::G
                        seconds(since));
   }
   if (grant != nullptr && grant->fencing_token != 0) {
-    return fmt::format("{} (token {}, since {})", client, token_number(grant->fencing_token),
+    return fmt::format("{} (token {}, since {})", client, record.fencing_text(grant->fencing_token),
                        seconds(since));
   }
   return fmt::format("{} (since {})", client, seconds(since));
@@ -56,8 +56,9 @@ std::string late_clause(const Record& record, const LateWrite& write) {
   const std::string who = fmt::format("at {} {}", seconds(late.at), record.actor(late.actor));
   if (!write.accepted) {
     return fmt::format("{}'s late {} was refused: its fencing token {} is older than {}", who,
-                       late.is_write() ? "write" : "read", token_number(late.fencing_token()),
-                       token_number(other.fencing_token()));
+                       late.is_write() ? "write" : "read",
+                       record.fencing_text(late.fencing_token()),
+                       record.fencing_text(other.fencing_token()));
   }
 
   const std::string wrote = fmt::format("{} wrote value {}", who, late.value());
@@ -67,10 +68,11 @@ std::string late_clause(const Record& record, const LateWrite& write) {
   }
   if (late.fencing_token() == other.fencing_token()) {
     return fmt::format("{} after {}'s write with the same token {}", wrote,
-                       record.actor(other.actor), token_number(late.fencing_token()));
+                       record.actor(other.actor), record.fencing_text(late.fencing_token()));
   }
   return fmt::format("{} with token {} after token {} had been accepted", wrote,
-                     token_number(late.fencing_token()), token_number(other.fencing_token()));
+                     record.fencing_text(late.fencing_token()),
+                     record.fencing_text(other.fencing_token()));
 }
 
 // Returns the name of the lock, or of the guarded resource if the two clients used different locks.
@@ -97,7 +99,8 @@ Summary summarize_stale_write(const Record& record, const Finding& finding) {
   const Event& newer = record.event(write.later_owner);
   const auto write_text = [&](const Event& e) {
     const std::string token =
-        e.fencing_token() == 0 ? "" : fmt::format(" (token {})", token_number(e.fencing_token()));
+        e.fencing_token() == 0 ? ""
+                               : fmt::format(" (token {})", record.fencing_text(e.fencing_token()));
     return fmt::format("{}'s write of value {}{}", record.actor(e.actor), e.value(), token);
   };
   Summary summary{fmt::format("At {} {} accepted {}, although it had accepted {} at {}",
@@ -456,8 +459,8 @@ Summary summarize_busy_loop(const Record& record, const Finding& finding) {
 
 // Describes two grants with the same fencing token, or whose tokens are in the wrong order.
 Summary summarize_token_order(const Record& record, const Finding& finding) {
-  const std::string first = token_number(record.grant(finding.first_grant)->fencing_token);
-  const std::string second = token_number(record.grant(finding.second_grant)->fencing_token);
+  const std::string first = record.fencing_text(record.grant(finding.first_grant)->fencing_token);
+  const std::string second = record.fencing_text(record.grant(finding.second_grant)->fencing_token);
   const std::string earlier = record.actor(finding.first_actor);
   const std::string later = record.actor(finding.second_actor);
   const std::string lock = lock_name(record, finding);
@@ -476,7 +479,7 @@ Summary summarize_last_event(const Record& record, const Finding& finding) {
   HOLDFAST_CHECK(!finding.events.empty());
   return {fmt::format("At {} {} had {}: {}", seconds(finding.overlap.begin),
                       record.actor(finding.first_actor), check::info(finding.check).harm,
-                      describe(record.history, record.event(finding.events.back())))};
+                      describe(record, record.event(finding.events.back())))};
 }
 
 // Describes a write that was based on an outdated read.
@@ -521,7 +524,7 @@ void trace_unlocked_read(Chain& chain, const Record& record, const Finding& find
 
     if (e.grant == finding.first_grant) return;
     const char* how = e.grant == 0 ? ", made without the lock" : ", made under an earlier lease";
-    return chain.add(i, weight::kFault, describe(record.history, e) + how);
+    return chain.add(i, weight::kFault, describe(record, e) + how);
   }
 }
 
@@ -572,7 +575,7 @@ void trace_partial_updates(Chain& chain, const Record& record, const Finding& fi
     if (e.is(Kind::access_executed) && e.is_accepted_write()) last_write[e.actor] = i;
     if (!e.is(Kind::process_crashed) || !last_write.contains(e.actor)) continue;
     chain.add(last_write[e.actor], weight::kIndirect);
-    chain.add_effects({i}, weight::kFault, describe(record.history, e));
+    chain.add_effects({i}, weight::kFault, describe(record, e));
   }
 }
 

@@ -139,7 +139,7 @@ bool is_sentinel(const Record& record, NodeId node) {
 void add_promotion(Chain& chain, const Record& record, EventIndex promoted, int weight,
                    std::string text) {
   if (promoted == kNoEvent) return;
-  if (text.empty()) text = describe(record.history, record.event(promoted));
+  if (text.empty()) text = describe(record, record.event(promoted));
 
   // If no fault promoted the replica directly, Sentinel did. Name any partition that misled it.
   if (fault_behind(record, promoted) == 0) {
@@ -200,10 +200,9 @@ void add_demotions(Chain& chain, const Record& record, const Grant& grant, Event
     const auto lost = lost_in_resync(record, grant, i);
     if (!lost) continue;
 
-    chain.add_effects(
-        {i}, weight::kKeyLoss,
-        fmt::format("{}: the resync from {} discarded {}'s {}", describe(record.history, e),
-                    record.node(e.master()), record.actor(grant.actor), *lost));
+    chain.add_effects({i}, weight::kKeyLoss,
+                      fmt::format("{}: the resync from {} discarded {}'s {}", describe(record, e),
+                                  record.node(e.master()), record.actor(grant.actor), *lost));
     chain.mark_failover(i);
 
     // Also add the promotion that the demotion reverted, if there was one.

@@ -40,13 +40,17 @@ std::string_view name(check::DataState data) {
 }
 
 std::string unused_text(history::Nanos unused) {
-  return unused == check::kForEver ? "for ever" : span(unused);
+  constexpr double kHour = 3'600e9;
+  if (unused == check::kForEver) return "for ever";
+  const double hours = static_cast<double>(unused) / kHour;
+  return hours < 1 ? span(unused) : fmt::format("{:.1f} hours", hours);
 }
 
 std::string unused_sentence(const history::History& history, const check::Measurement& measured) {
   if (measured.waiter == 0) return "";
-  const std::string length =
-      measured.unused == check::kForEver ? "until the run ended" : "for " + span(measured.unused);
+  const std::string length = measured.unused == check::kForEver
+                                 ? "until the run ended"
+                                 : "for " + unused_text(measured.unused);
   return fmt::format("From {} on, the lock was unused {} while {} wanted it.",
                      seconds(measured.unused_from), length, history.actors[measured.waiter]);
 }

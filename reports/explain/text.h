@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "reports/check/record/record.h"
 #include "reports/history/history.h"
 #include "reports/text/plain_text.h"
 
@@ -31,6 +32,8 @@ std::string_view loss_reason_name(history::LossReason reason);
 
 // Describes an event in one sentence, without its time.
 std::string describe(const history::History& history, const history::Event& event);
+// Likewise, but shortens a fencing token with Record::fencing_text().
+std::string describe(const Record& record, const history::Event& event);
 // Describes the same pause, crash, link failure, replication stall or clock change on several
 // `targets`, as in "n1 and n2 crashed". `event` is one of them.
 std::string describe_several(const history::History& history, const history::Event& event,

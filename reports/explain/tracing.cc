@@ -36,7 +36,7 @@ std::string acquired_text(const Record& record, const Grant& grant) {
     if (!nodes.empty()) text += " on " + listed_nodes(record.history, nodes);
   }
   if (grant.fencing_token != 0) {
-    text += fmt::format(" with token {}", token_number(grant.fencing_token));
+    text += fmt::format(" with token {}", record.fencing_text(grant.fencing_token));
   }
   return text;
 }
@@ -61,7 +61,7 @@ void add_aftermath(Chain& chain, const Record& record, const Grant& first, const
   const LateWrite write = late_write(record, first.id, second.id);
   if (write.late != kNoEvent) {
     chain.add(write.later_owner, weight::kAccess);
-    std::string late = describe(record.history, record.event(write.late));
+    std::string late = describe(record, record.event(write.late));
     if (write.accepted) late += fmt::format(", after {}'s", record.actor(second.actor));
     chain.add(write.late, late_write_weight, late);
 
@@ -155,7 +155,7 @@ void add_hung_access(Chain& chain, const Record& record, const Grant& holder, Ev
 
   chain.add(pending, weight::kIndirect,
             fmt::format("{}, and was still waiting for the reply when {} acquired the lock",
-                        describe(record.history, record.event(pending)),
+                        describe(record, record.event(pending)),
                         record.actor(record.event(entered).actor)));
 }
 

@@ -11,6 +11,7 @@
 #include "reports/check/contract/conditions.h"
 #include "reports/check/index/contract_input.h"
 #include "reports/check/record/effects.h"
+#include "reports/diagnose/lost_locks.h"
 #include "reports/explain/commands.h"
 #include "reports/explain/text.h"
 
@@ -34,13 +35,13 @@ std::string brief(const std::string& error, std::size_t most = 60) {
 // -- Calls
 
 // A call of the lock, or a process's background work.
-struct Call {
+struct ShownCall {
   ActorId actor = 0;
   std::string name = {};    // Such as "A: acquire job".
   std::string result = {};  // Empty if it did not return.
   EventIndex begin = kNoEvent, end = kNoEvent;
-  Call* first = this;  // The first of several equal calls in a row, which are shown as one.
-  Call* last = this;   // These two are valid only in `first`.
+  ShownCall* first = this;  // The first of several equal calls in a row, which are shown as one.
+  ShownCall* last = this;   // These two are valid only in `first`.
   std::size_t count = 1;
   bool has_sent = false;
   std::map<std::string, std::size_t> loop = {};  // The recent entries, by their shape.
@@ -55,7 +56,7 @@ std::string result_text(const Record& record, const Event& e) {
       if (!e.acquired()) return failed;
       return e.fencing_token() == 0
                  ? "ok"
-                 : fmt::format("ok, fencing token {}", token_number(e.fencing_token()));
+                 : fmt::format("ok, fencing token {}", record.fencing_text(e.fencing_token()));
     case Kind::release_returned:
       return e.release_outcome() == history::ReleaseOutcome::released ? "ok" : failed;
     case Kind::renewed:
@@ -84,9 +85,9 @@ std::string_view verb_of(const Record& record, const Event& e) {
 }
 
 // Returns the calls that began before the event `end`, in order.
-std::deque<Call> read_calls(const Record& record, EventIndex end) {
-  std::deque<Call> calls;
-  std::map<std::pair<history::GrantId, std::string_view>, Call*> open;
+std::deque<ShownCall> read_calls(const Record& record, EventIndex end) {
+  std::deque<ShownCall> calls;
+  std::map<std::pair<history::GrantId, std::string_view>, ShownCall*> open;
   for (EventIndex i = 0; i < end; ++i) {
     const Event& e = record.event(i);
     const std::string_view verb = verb_of(record, e);
@@ -105,7 +106,7 @@ std::deque<Call> read_calls(const Record& record, EventIndex end) {
     }
 
     // A call for several keys has an event for each.
-    Call* const last = calls.empty() ? nullptr : &calls.back();
+    ShownCall* const last = calls.empty() ? nullptr : &calls.back();
     if (last != nullptr && last->actor == e.actor && last->end == kNoEvent &&
         record.event(last->begin).kind == e.kind && record.event(last->begin).at == e.at) {
       last->name += ", " + record.resource(e.resource);
@@ -117,10 +118,10 @@ std::deque<Call> read_calls(const Record& record, EventIndex end) {
     open[{e.grant, verb}] = &calls.emplace_back(e.actor, name, "", i);
   }
 
-  std::map<ActorId, Call*> previous;
-  for (Call& call : calls) {
+  std::map<ActorId, ShownCall*> previous;
+  for (ShownCall& call : calls) {
     if (call.name.empty()) continue;
-    Call* const before = std::exchange(previous[call.actor], &call);
+    ShownCall* const before = std::exchange(previous[call.actor], &call);
     if (before == nullptr || before->name != call.name || before->result != call.result) continue;
     call.first = before->first;
     call.first->last = &call;
@@ -146,7 +147,7 @@ std::string effect_text(const Record& record, const SentCommand& sent) {
   std::string text;
   for (const EventIndex i : sent.events) {
     const Event& e = record.event(i);
-    if (!e.changes_key() || command_behind(record, i) != sent.message) continue;
+    if (!e.changes_key()) continue;
     const StoredKey* const key = record.changed_by(i);
     const bool is_foreign = key != nullptr && key->setter != e.actor;
     const std::string whose =
@@ -232,7 +233,7 @@ class Transcriber {
   struct Entry {
     Row row;
     EventIndex order = 0;  // Orders the entries of one instant.
-    Call* call = nullptr;
+    ShownCall* call = nullptr;
     // An event has a subject, and a command has servers if there are several.
     std::vector<std::string> servers = {};
     bool may_repeat = true;  // False if it creates or deletes a key, which must stay in its place.
@@ -255,7 +256,7 @@ class Transcriber {
   }
 
   void add_calls() {
-    for (Call& call : calls_) {
+    for (ShownCall& call : calls_) {
       if (call.name.empty() || !is_shown(call.actor)) continue;
       if (call.first == &call) {
         entries_.push_back({{time_of(call.begin), Row::Kind::call}, call.begin, &call});
@@ -282,7 +283,7 @@ class Transcriber {
 
   // Adds each period of more than `limit` in which the process ran, but neither sent a command nor
   // waited for a reply.
-  void add_silences(Call& call, const Grant& grant, check::Interval time, Nanos limit) {
+  void add_silences(ShownCall& call, const Grant& grant, check::Interval time, Nanos limit) {
     if (!record_.history.exchanges || time.length() <= limit) return;
     const contract::Turn* const turn = check::find_turn(record_.contract_input, grant);
     if (turn == nullptr) return;
@@ -305,32 +306,37 @@ class Transcriber {
     add_until(time.end);
   }
 
-  Call& background_of(ActorId actor) {
+  ShownCall& background_of(ActorId actor) {
     const std::string name = record_.actor(actor) + ", in the background";
     return others_.try_emplace(name, actor, name).first->second;
   }
 
   // Returns the call that sent the command. A process with several callers or a watchdog has
   // several possible senders. If nothing tells them apart, the command belongs to the process.
-  Call& sender_of(const SentCommand& sent, const std::vector<Call*>& open) {
+  ShownCall& sender_of(const SentCommand& sent, const std::vector<ShownCall*>& open) {
     const Message& command = *sent.message;
-    std::vector<Call*> own, begun;
-    for (Call* const call : open) {
+    std::vector<ShownCall*> own, begun;
+    for (ShownCall* const call : open) {
       if (process_of(call->actor) == command.client) {
         (time_of(call->begin) == command.sent ? begun : own).push_back(call);
       }
     }
     if (!begun.empty()) {
-      // A call that returns at once has usually sent nothing.
-      Call* const call = std::ranges::min(begun, {}, [&](const Call* one) {
-        return std::pair(one->end != kNoEvent && time_of(one->end) == command.sent, one->has_sent);
+      // A call that returns at once has usually sent nothing, but a release may not await its
+      // reply.
+      const bool is_release =
+          !sent.events.empty() &&
+          call_behind(record_, record_.event(sent.events[0])) == LockCall::release;
+      ShownCall* const call = std::ranges::min(begun, {}, [&](const ShownCall* one) {
+        return std::tuple(!(is_release && record_.event(one->begin).is(Kind::release_called)),
+                          one->end != kNoEvent && time_of(one->end) == command.sent, one->has_sent);
       });
       call->has_sent = true;
       return *call->first;
     }
 
     // A command that follows a reply at once goes on with the same work.
-    if (Call* const last = replies_[{command.client, command.sent}]) {
+    if (ShownCall* const last = replies_[{command.client, command.sent}]) {
       if (last->begin == kNoEvent || time_of(last->last->end) >= command.sent) return *last;
     }
 
@@ -340,13 +346,13 @@ class Transcriber {
              command.sent < grant.section.end;
     });
     if (own.size() == 1 && !has_watchdog) return *own.front()->first;
-    for (Call* const call : own) {
+    for (ShownCall* const call : own) {
       if (sent_before_.contains({call->first, shape_of(record_, command.text) + command.script})) {
         return *call->first;
       }
     }
     // A call may first have to open a connection.
-    std::erase_if(own, [&](const Call* call) {
+    std::erase_if(own, [&](const ShownCall* call) {
       return time_of(call->begin) + check::kTransit < command.sent;
     });
     if (own.size() == 1) return *own.front()->first;
@@ -361,7 +367,7 @@ class Transcriber {
   }
 
   void add_commands() {
-    std::vector<Call*> open;
+    std::vector<ShownCall*> open;
     auto next = calls_.begin();
     for (const SentCommand& sent : lock_commands(record_)) {
       const Message& command = *sent.message;
@@ -369,20 +375,20 @@ class Transcriber {
       for (; next != calls_.end() && time_of(next->begin) <= command.sent; ++next) {
         if (!next->name.empty()) open.push_back(&*next);
       }
-      std::erase_if(open, [&](const Call* call) {
+      std::erase_if(open, [&](const ShownCall* call) {
         return call->end != kNoEvent && time_of(call->end) <= command.sent &&
                time_of(call->begin) < command.sent;
       });
       if (!is_shown(command.client)) continue;
 
-      Call& call = sender_of(sent, open);
+      ShownCall& call = sender_of(sent, open);
       replies_[{command.client, command.answered}] = &call;
       sent_before_.emplace(&call, shape_of(record_, command.text) + command.script);
       if (command.reply != "QUEUED" && !is_reloaded(record_, command)) add_command(sent, call);
     }
   }
 
-  void add_command(const SentCommand& sent, Call& call) {
+  void add_command(const SentCommand& sent, ShownCall& call) {
     const Message& command = *sent.message;
     const auto index = static_cast<std::size_t>(&command - record_.history.messages.data());
     const std::string node = record_.node(command.node);
@@ -444,7 +450,7 @@ class Transcriber {
         e.is_uncaught_error() || contains(wrong_clocks_, index) ||
         (e.is(Kind::access_executed) && shows_data) ||
         e.is(Kind::fault_fired, Kind::node_promoted, Kind::loss_notified, Kind::release_skipped);
-    return is_listed ? brief(describe(record_.history, e), 170) : "";
+    return is_listed ? brief(describe(record_, e), 170) : "";
   }
 
   void add_events() {
@@ -500,7 +506,7 @@ class Transcriber {
   }
 
   // Returns the call's first heading. The wait of an acquire matters only if it got no lock.
-  std::string heading_of(const Call& call) const {
+  std::string heading_of(const ShownCall& call) const {
     if (call.begin == kNoEvent || !record_.event(call.begin).is(Kind::acquire_called)) {
       return call.name;
     }
@@ -513,12 +519,12 @@ class Transcriber {
   // Puts a heading above each group of commands. The last heading of a call gets its result.
   std::vector<Row> rows() {
     std::vector<Row> all;
-    const Call* current = nullptr;
+    const ShownCall* current = nullptr;
     std::size_t heading = 0;
-    std::set<const Call*> begun;
+    std::set<const ShownCall*> begun;
     for (Entry& entry : folded()) {
       Row& row = entry.row;
-      const Call* const call = entry.call;
+      const ShownCall* const call = entry.call;
       if (call != nullptr && call != current) {
         const bool goes_on = call->begin != kNoEvent && !begun.insert(call).second;
         heading = all.size();
@@ -575,7 +581,7 @@ class Transcriber {
   // Says which callers share a process, and whether clients are left out.
   std::string notes() const {
     std::map<ActorId, std::set<std::string>> processes;
-    for (const Call& call : calls_) {
+    for (const ShownCall& call : calls_) {
       processes[process_of(call.actor)].insert(record_.actor(call.actor));
     }
 
@@ -601,10 +607,11 @@ class Transcriber {
   const FaultyCommand& faulty_;
   const std::vector<EventIndex> wrong_clocks_ = initial_clocks(record_);
   Nanos end_ = record_.end;
-  std::deque<Call> calls_;
-  std::map<std::string, Call> others_;                  // The senders that are no calls, by name.
-  std::map<std::pair<ActorId, Nanos>, Call*> replies_;  // Who got a reply, by process and time.
-  std::set<std::pair<const Call*, std::string>> sent_before_;
+  std::deque<ShownCall> calls_;
+  std::map<std::string, ShownCall> others_;  // The senders that are no calls, by name.
+  std::map<std::pair<ActorId, Nanos>, ShownCall*>
+      replies_;  // Who got a reply, by process and time.
+  std::set<std::pair<const ShownCall*, std::string>> sent_before_;
   std::map<Nanos, Nanos> ran_at_;  // When a command ran, by when it was sent.
   std::vector<Entry> entries_;
 };

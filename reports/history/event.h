@@ -219,6 +219,8 @@ struct Event {
   // The storage of the kind-specific fields. Only serializers may use the raw_ members.
   std::int64_t raw_a = 0;
   std::int64_t raw_b = 0;
+  // If a command caused the event: its number among those that `node` has run since it started.
+  std::uint32_t command = 0;
 
   // Returns true if the event has one of the given kinds.
   bool is(auto... kinds) const { return ((kind == kinds) || ...); }
@@ -384,7 +386,7 @@ struct Event {
   HOLDFAST_EVENT_FIELD(bool, has_failed, raw_b, client_done)  // A copy has ended with an error.
   HOLDFAST_EVENT_FIELD(Pattern, pattern, raw_a, pattern_seen, requests_collided, work_stopped)
 
-  // Hashes all fields except `at`, `seq`, `note` and `raw_c`, for the run's fingerprint.
+  // Hashes all fields except `at`, `seq`, `note`, `raw_c` and `command`, for the run's fingerprint.
   std::uint64_t hash() const {
     const auto ids = static_cast<std::uint64_t>(kind) << 56 | std::uint64_t{actor} << 48 |
                      std::uint64_t{node} << 40 | std::uint64_t{resource} << 32 | token;

@@ -194,6 +194,8 @@ struct Setup {
   bool low_latency = false;
   Nanos slowest_round_trip = 0;  // Without a fault. Only a simulation knows it.
   bool replicas_lag = false;     // WAIT can time out although no event shows a fault.
+  // A request may depend on a server that it does not go to, as with WAIT or in a Redis Cluster.
+  bool needs_all_servers = false;
   bool checks_handover = false;  // Enables the check slow-handover, which is off by default.
   Evidence evidence;
   // The claims of every client that is not in `drivers`.
@@ -250,6 +252,7 @@ struct Message {
   std::vector<std::string> calls = {};  // What its script or transaction ran: "GET job -> nil".
   std::string reply = {};               // Empty if there was none.
   bool failed = false;                  // The reply is an error.
+  std::uint32_t number = 0;             // The Event::command of its effects.
   friend bool operator==(const Message&, const Message&) = default;
 };
 

@@ -84,6 +84,7 @@ constexpr auto kSetupFields = [](auto& io, auto& setup) {
   io.optional("low_latency", setup.low_latency);
   io.optional("slowest_round_trip", setup.slowest_round_trip);
   io.optional("replicas_lag", setup.replicas_lag);
+  io.optional("needs_all_servers", setup.needs_all_servers);
   io.optional("checks_handover", setup.checks_handover);
   io.names("clients", setup.clients, history.actors);
   io.objects("callers", setup.callers, [&](auto& inner, auto& caller) {
@@ -149,6 +150,7 @@ constexpr auto kEventFields = [](auto& io, auto& event) {
   io.optional("a", event.raw_a);
   io.optional("b", event.raw_b);
   io.optional("c", event.raw_c);
+  io.optional("command", event.command);
 };
 
 struct FieldWriter {

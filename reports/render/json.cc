@@ -145,6 +145,7 @@ OrderedJson location_json(const SourceLocation& location) {
                       {"is_users", location.is_users},
                       {"is_wait", location.is_wait},
                       {"first_line", location.first_line}};
+  if (!location.note.empty()) json["note"] = location.note;
   if (location.is_background) json["is_background"] = true;
   for (const std::string& line : location.excerpt) json["excerpt"].push_back(line);
   for (const auto& [file, line, function] : location.stack) {
@@ -226,6 +227,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   json["met"] = s.met;
   if (s.is_fenced) json["fenced"] = true;
   if (s.starved) json["starved"] = true;
+  if (!s.unused_remedy.empty()) json["remedy"] = s.unused_remedy;
   json["interrupted"] = s.interrupted;
   json["expectation"] = s.expectation_text;
   json["verdict"] = s.verdict_text;

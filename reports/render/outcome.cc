@@ -191,6 +191,7 @@ std::vector<std::pair<std::string_view, std::string>> location_rows(
   for (const std::string& line : step_lines(location.steps)) {
     rows.emplace_back(rows.empty() ? "run" : "", line);
   }
+  if (!location.note.empty()) rows.emplace_back("call", location.note);
   if (location.stack.empty()) return rows;
 
   const Frame& chosen = location.stack[location.chosen];

@@ -87,7 +87,7 @@ void add_marks(Lane& lane, const Record& record, check::Interval shown, int entr
     if (!belongs_to(lane, e) || (e.changes_key() && e.entry() != entry)) continue;
     const auto [kind, variant, label] = mark_style(record, i);
     if (kind.empty()) continue;
-    const std::string text = describe(record.history, e);
+    const std::string text = describe(record, e);
     Shape mark{kind, {e.at, e.at}, label, text + "\n" + seconds(e.at), i, e.actor, !label.empty()};
     mark.variant = variant;
     mark.description = text;
@@ -197,7 +197,7 @@ void add_grant(Lane& lane, const Record& record, const Grant& grant, check::Inte
   add_bar(lane, "section", grant.section,
           grant.fencing_token == 0
               ? fmt::format("holding {}", lock)
-              : fmt::format("holding {}, token {}", lock, token_number(grant.fencing_token)),
+              : fmt::format("holding {}, token {}", lock, record.fencing_text(grant.fencing_token)),
           grant.returned.event);
   if (grant.claim != history::Claim::none && !grant.window.empty()) {
     add_bar(lane, "window", grant.window, "valid lease on " + lock, grant.returned.event);

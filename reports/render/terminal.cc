@@ -30,7 +30,7 @@ std::string short_verdict(const ScenarioResult& scenario) {
   if (scenario.is_unused_too_long && unmet.empty()) return "the lock was unused for too long";
   if (violated.empty()) {
     if (scenario.checked == 0) return "not checked";
-    if (scenario.met) return "no violation";
+    if (scenario.met) return scenario.starved ? "unavailable, data intact" : "no violation";
     const bool missing = std::ranges::any_of(
         scenario.checks, [](const CheckCount& count) { return count.expected != "holds"; });
     return missing ? "the expected violation did not occur" : "too little was checked";
@@ -127,6 +127,7 @@ std::string render_details(const Report& report, bool colour) {
     }
     if (scenario.unused > 0) {
       out += "  unused: " + unused_text(scenario.unused) + ", while a caller wanted the lock\n";
+      if (!scenario.unused_remedy.empty()) out += "  remedy: " + scenario.unused_remedy + "\n";
     }
     if (!scenario.met && !scenario.interrupted) out += failure_rows(scenario, single);
     for (const ViolationRun& run : scenario.violations) {

@@ -112,12 +112,13 @@ void MessageLog::delivered(Session session, std::uint32_t id) {
 }
 
 // The command need not be the oldest unanswered one, because an fsync can hold replies back.
-void MessageLog::runs(Session session, const Command& command, bool writes) {
+void MessageLog::runs(Session session, const Command& command, std::uint32_t number, bool writes) {
   const auto& ids = unanswered_[session];
   const auto found = std::ranges::find(ids, message_text(command),
                                        [this](std::uint32_t id) { return at(id).text; });
   history::Message& message = at(running_[session.first] = found == ids.end() ? 0 : *found);
   message.ran = now();
+  message.number = number;
   message.writes = writes;
 }
 

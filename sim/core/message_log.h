@@ -46,7 +46,7 @@ class MessageLog {
   using Session = std::pair<history::NodeId, SessionId>;
   void opened(Session session) { unanswered_.erase(session); }  // Servers reuse session ids.
   void delivered(Session session, std::uint32_t id);
-  void runs(Session session, const Command& command, bool writes);
+  void runs(Session session, const Command& command, std::uint32_t number, bool writes);
   // Adds a command that the node's running script or transaction has called.
   void called(history::NodeId node, const Command& command, const Reply& reply, bool writes);
   // Gives the reply to the session's oldest unanswered command, and returns that command's id.

@@ -19,6 +19,7 @@ struct Sender {
   history::ActorId actor = 0;
   SessionId session = 0;
   SimTime sent{};
+  std::uint32_t command = 0;  // The dataset sets this. See history::Event::command.
 };
 
 // Every callback does nothing by default. Key callbacks run only for keys that watch() selected, so
@@ -38,6 +39,7 @@ class ServerObserver {
     const redis::Value* content = nullptr;  // The current value, of any type.
     SessionId session = 0;                  // The connection on which `actor` sent the command.
     SimTime sent{};                         // When it did so.
+    std::uint32_t command = 0;              // See history::Event::command.
   };
 
   virtual ~ServerObserver() = default;

@@ -43,13 +43,19 @@ Needs broken_by(const Fault& fault) {
   HOLDFAST_UNREACHABLE();
 }
 
+// Returns false if the fault's process first calls a lock after the time `at`.
+bool is_involved(const Run& run, const Fault& fault, Nanos at) {
+  const auto first = std::ranges::find(run.turns, fault.process, &Turn::process);
+  return first == run.turns.end() || first->acquire.begin <= at;
+}
+
 // The accumulated errors of the clocks, in nanoseconds. A later correction of a clock does not
 // cancel its error, because keys may have been written in between.
 struct ClockErrors {
   double servers = 0, client_drift = 0, client_steps = 0;
 
   void add(const Fault& fault, Interval time) {
-    if (!fault.is(Type::step, Type::drift) || !fault.touches(time)) return;
+    if (!fault.is(Type::step, Type::drift) || !fault.moves_expiry || !fault.touches(time)) return;
     double error = std::abs(static_cast<double>(fault.size));
     if (fault.is(Type::drift)) error *= static_cast<double>(fault.length_in(time)) / 1e6;
     double& of_client = fault.is(Type::drift) ? client_drift : client_steps;
@@ -216,7 +222,10 @@ Excuse data_loss(const Run& run, Interval time) {
 
 Excuse wrong_clock(const Run& run, Nanos at, Nanos tolerance) {
   ClockErrors errors;
-  for (const Fault& fault : run.faults) errors.add(fault, {0, at});
+  for (const Fault& fault : run.faults) {
+    if (fault.size != 0 && (fault.node != 0 || is_involved(run, fault, at)))
+      errors.add(fault, {0, at});
+  }
   return errors.above(tolerance);
 }
 
@@ -231,14 +240,14 @@ Excuse moved_deadline(const Run& run, const Turn& holder, Interval time) {
   return has_moved ? Excuse::client_clock : Excuse::none;
 }
 
-Nanos first_wall_clock_step(const Run& run) {
+bool has_wall_clock_jumped(const Run& run, Nanos at) {
   std::map<ActorId, double> totals;
   for (const Fault& fault : run.faults) {
-    if (!fault.is(Type::step) || fault.node != 0) continue;
+    if (!fault.is(Type::step) || fault.node != 0 || fault.begin > at) continue;
     totals[fault.process] += std::abs(static_cast<double>(fault.size));
-    if (totals[fault.process] > check::kSchedulingDelay) return fault.begin;
+    if (totals[fault.process] > check::kSchedulingDelay && is_involved(run, fault, at)) return true;
   }
-  return kNever;
+  return false;
 }
 
 }  // namespace holdfast::contract

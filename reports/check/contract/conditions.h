@@ -107,8 +107,8 @@ Excuse wrong_clock(const Run& run, Nanos at, Nanos tolerance);
 // deadline by more than rounding does, or Excuse::none. Even a brief drift has that effect, because
 // a stated deadline assumes that the clock keeps its rate.
 Excuse moved_deadline(const Run& run, const Turn& holder, Interval time);
-// Returns when the jumps of a client's wall clock first add up to more than a scheduling delay, or
-// kNever.
-Nanos first_wall_clock_step(const Run& run);
+// Returns true if the jumps of a caller's wall clock add up to more than a scheduling delay by
+// `at`.
+bool has_wall_clock_jumped(const Run& run, Nanos at);
 
 }  // namespace holdfast::contract

@@ -1,6 +1,8 @@
 // The rules about holders.
 #include "reports/check/contract/contract.h"
 
+#include <map>
+#include <set>
 #include <span>
 
 #include "reports/check/contract/leases.h"
@@ -17,13 +19,12 @@ class HolderRules {
  public:
   HolderRules(const Run& run, std::vector<Breach>& found) : run_(run), found_(found) {}
 
-  // Judges the holds of one lock, which must be in the order of their grants. Sets their
+  // Judges the holds, which must be in the order of their grants. Sets their
   // successors.
   void judge(std::span<Hold> holds) {
-    inside_.clear();
-    highest_ = nullptr;
     for (Hold& hold : holds) {
-      enter(hold);
+      enter_lock(hold);
+      if (run_.locks.size() > 1) enter_data(hold);
       check_fencing_token(*hold.turn);
     }
     for (const Hold& hold : holds) {
@@ -54,34 +55,64 @@ class HolderRules {
   }
 
  private:
-  // Compares a new holder with those that are still in their critical sections.
-  void enter(Hold& hold) {
+  // Adds a holder to those `inside` a critical section. Returns the earlier ones that should have
+  // kept it out, which are none or at least one for each permit.
+  std::vector<Hold*> enter(Hold& hold, std::vector<Hold*>& inside) const {
     const Turn& turn = *hold.turn;
-    const Nanos at = turn.acquire.end;
     const std::uint32_t permits = run_.locks[turn.lock].permits;
-    std::erase_if(inside_, [at](const Hold* earlier) { return earlier->turn->left <= at; });
+    std::erase_if(inside, [&](const Hold* one) { return one->turn->left <= turn.acquire.end; });
 
-    // List the holders that should have kept this one out, each with any excuse that it has.
+    std::vector<Hold*> rivals;
+    for (Hold* const earlier : inside) {
+      if (inside.size() >= permits && earlier->turn->excludes(turn)) rivals.push_back(earlier);
+    }
+    inside.push_back(&hold);
+    if (rivals.size() > permits + kMostOverlaps) inside.erase(inside.begin());
+    if (rivals.size() < permits) rivals.clear();
+    return rivals;
+  }
+
+  void add_overlap(const Turn& earlier, const Turn& later, Excuse excuse) {
+    const Nanos at = later.acquire.end;
+    if (later.left <= at && later.release.begin != at) return;  // It never began its work.
+    const Interval overlap{at, std::min({earlier.left, later.left, run_.end})};
+    found_.push_back({Check::mutual_exclusion, &earlier, overlap, excuse, &later});
+  }
+
+  // Reports the overlaps of a new holder with the earlier holders of its lock.
+  void enter_lock(Hold& hold) {
+    const Turn& turn = *hold.turn;
+    const std::uint32_t permits = run_.locks[turn.lock].permits;
     std::vector<std::pair<Excuse, const Turn*>> leases;
-    for (Hold* const earlier : inside_) {
-      if (inside_.size() < permits || !earlier->turn->excludes(turn)) continue;
-      leases.emplace_back(why_unprotected(run_, *earlier->turn, at), earlier->turn);
+    for (Hold* const earlier : enter(hold, holders_[turn.lock])) {
+      leases.emplace_back(why_unprotected(run_, *earlier->turn, turn.acquire.end), earlier->turn);
       if (permits == 1 && earlier->successor == nullptr && proves_loss(turn, *earlier->turn)) {
         earlier->successor = &turn;
       }
     }
-    inside_.push_back(&hold);
-    if (leases.size() > permits + kMostOverlaps) inside_.erase(inside_.begin());
-    const bool has_entered = turn.left > at || turn.release.begin == at;
-    if (leases.size() < permits || !has_entered) return;
 
     // One holder per permit must have had a valid lease to keep the new one out. Take the holders
-    // with the weakest excuses. The best excuse among those applies to the overlap.
-    std::ranges::sort(leases);
-    const auto [excuse, holder] = leases[permits - 1];
-    const Interval overlap{at, std::min({holder->left, turn.left, run_.end})};
-    found_.push_back({Check::mutual_exclusion, holder, overlap,
-                      std::max(excuse, why_unprotected(run_, turn, at)), &turn});
+    // with the weakest excuses. The best excuse among those applies, and its oldest holder is
+    // named.
+    if (permits > 1 && !leases.empty()) {
+      std::ranges::sort(leases);
+      leases = {*std::ranges::find(leases, leases[permits - 1].first,
+                                   [](auto one) { return one.first; })};
+    }
+    for (const auto& [excuse, holder] : leases) {
+      add_overlap(*holder, turn, std::max(excuse, why_unprotected(run_, turn, turn.acquire.end)));
+    }
+  }
+
+  // Reports the overlaps with holders of other locks that guard the same data.
+  void enter_data(Hold& hold) {
+    std::set<const Turn*> others;
+    for (const history::ResourceId data : run_.locks[hold.turn->lock].guards) {
+      for (const Hold* const earlier : enter(hold, users_[data])) {
+        if (earlier->turn->lock != hold.turn->lock) others.insert(earlier->turn);
+      }
+    }
+    for (const Turn* const other : others) add_overlap(*other, *hold.turn, Excuse::none);
   }
 
   // Returns true if the servers granted `later` after `holder`, and nothing can give the lock back
@@ -157,17 +188,18 @@ class HolderRules {
   // concurrent acquires may get their tokens in either order.
   void check_fencing_token(const Turn& later) {
     if (later.fencing_token <= 0 || later.reads) return;
-    if (highest_ == nullptr || later.fencing_token > highest_->fencing_token) {
-      highest_ = &later;
+    const Turn*& highest = highest_[later.lock];
+    if (highest == nullptr || later.fencing_token > highest->fencing_token) {
+      highest = &later;
       return;
     }
 
-    const bool is_concurrent = decided_at(run_, later, later.acquire) <= highest_->acquire.end;
-    if (is_concurrent && later.fencing_token != highest_->fencing_token) return;
+    const bool is_concurrent = decided_at(run_, later, later.acquire) <= highest->acquire.end;
+    if (is_concurrent && later.fencing_token != highest->fencing_token) return;
     const Nanos at = later.acquire.end;
     const Excuse excuse =
         std::max(data_loss(run_, {0, at}), wrong_clock(run_, at, check::kRounding));
-    found_.push_back({Check::token_order, highest_, {at, at}, excuse, &later});
+    found_.push_back({Check::token_order, highest, {at, at}, excuse, &later});
   }
 
   // Reports the first failure of a hold, if nothing had hindered the holder until then.
@@ -261,8 +293,10 @@ class HolderRules {
   const Run& run_;
   const Conditions all_{run_};
   std::vector<Breach>& found_;
-  std::vector<Hold*> inside_;      // The holders that may still have the lock.
-  const Turn* highest_ = nullptr;  // The holder with the highest fencing token so far.
+  // Those who may still be in their critical sections, by lock and by guarded resource.
+  std::map<std::size_t, std::vector<Hold*>> holders_, users_;
+  std::map<std::size_t, const Turn*>
+      highest_;  // By lock: who has the highest fencing token so far.
 };
 
 // Returns true if the harm may come from the skipped release of `lost`. Until a release, a library
@@ -284,24 +318,21 @@ std::vector<Breach> judge(const Run& run) {
     if (turn.acquire.ok) holds.push_back({&turn});
   }
   std::ranges::sort(holds, {}, [](const Hold& hold) {
-    return std::tie(hold.turn->lock, hold.turn->acquire.end, hold.turn->left, hold.turn->id);
+    return std::tie(hold.turn->acquire.end, hold.turn->left, hold.turn->id);
   });
 
   std::vector<Breach> found;
   HolderRules rules(run, found);
-  for (std::size_t lock = 0; lock < run.locks.size(); ++lock) {
-    rules.judge(
-        std::ranges::equal_range(holds, lock, {}, [](Hold hold) { return hold.turn->lock; }));
-  }
+  rules.judge(holds);
   for (const auto& [process, at] : run.library_crashes) rules.judge_crash(process, at);
   judge_waiters(run, holds, found);
 
   // Excuse each breach that follows a jump of a client's wall clock, because a lock that reads that
   // clock can go wrong in any way after a jump.
-  const Nanos jump = first_wall_clock_step(run);
   for (Breach& breach : found) {
-    const bool follows_jump = jump != kNever && jump <= breach.time.end;
-    if (follows_jump && breach.excuse == Excuse::none) breach.excuse = Excuse::wall_clock;
+    if (breach.excuse == Excuse::none && has_wall_clock_jumped(run, breach.time.end)) {
+      breach.excuse = Excuse::wall_clock;
+    }
   }
 
   for (const Turn& lost : run.turns) {

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "reports/check/interval.h"
@@ -35,6 +36,7 @@ struct Lock {
   std::uint32_t permits = 1;
   std::size_t masters = 1;  // A holder needs a majority of them.
   std::uint32_t group = 0;  // Locks that some call acquires together have the same group.
+  std::span<const history::ResourceId> guards = {};  // The data that it protects.
 };
 
 struct Call {
@@ -121,6 +123,7 @@ struct Fault {
   };
   // If this is not known, every process in the fault's reach counts, and none has reconnected.
   std::optional<std::vector<Victim>> victims = {};
+  bool moves_expiry = true;  // False for the clock of a server whose keys no caller has seen.
 
   bool is(auto... types) const { return ((type == types) || ...); }
   bool hits(const Turn& turn) const {

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "reports/check/index/bystanders.h"
 #include "reports/check/index/replication_roles.h"
 #include "reports/check/index/traffic_evidence.h"
 #include "reports/check/thresholds.h"
@@ -23,20 +24,32 @@ Nanos time_or_never(const Moment& moment) { return moment.happened() ? moment.at
 class FaultReader {
  public:
   FaultReader(const history::History& history, const Timeline& timeline, std::vector<Fault>& faults)
-      : setup_(history.setup), timeline_(timeline), faults_(faults), roles_(history) {}
+      : setup_(history.setup),
+        timeline_(timeline),
+        faults_(faults),
+        bystanders_(history, timeline),
+        roles_(history) {
+    // A failover can end without a bystander, as it can without a server that is down.
+    for (const history::NodeSetup& server : setup_.nodes) {
+      const Event crash{.kind = Kind::node_crashed, .node = server.node};
+      if (bystanders_.are_hit_by(crash)) roles_.read(crash);
+    }
+  }
 
   void read(const Event& event) {
     // Ignore the server of the guarded resources, whose faults delay only the application. Read a
     // process's faults only from its first client, because its other callers repeat those events.
     const auto node = std::ranges::find(setup_.nodes, event.node, &history::NodeSetup::node);
-    if (node != setup_.nodes.end() && node->guarded) return;
+    if ((node != setup_.nodes.end() && node->guarded) || bystanders_.are_hit_by(event)) return;
     if (event.is(Kind::call_cancelled)) add(Type::cancel, event);
     if (event.actor != setup_.process_of(event.actor)) return;
 
     using enum Kind;
     if (event.is(process_crashed)) add(Type::crash, event);
     if (event.is(connection_lost, slot_moved)) add(Type::cut, event);
-    if (event.is(node_started) && event.incarnation() > 1) add(Type::restart, event);
+    if (event.is(node_started) && event.incarnation() > 1) {
+      add(bystanders_.has_unseen_data(event.node) ? Type::cut : Type::restart, event);
+    }
     if (event.is(data_restored)) read_restored_data(event);
     if (event.is(fault_fired, hosts_separated)) read_server_fault(event);
     if (event.is(fault_ended)) end_server_fault(event);
@@ -112,7 +125,9 @@ class FaultReader {
     const bool took_effect =
         number < timeline_.first_verified.size() && timeline_.first_verified[number].happened();
     const Symptom symptom = event.symptom();
-    if (symptom == Symptom::none && took_effect) add(Type::eviction, event);
+    if (symptom == Symptom::none && took_effect && !bystanders_.has_unseen_data(event.node)) {
+      add(Type::eviction, event);
+    }
     if (symptom == Symptom::promoted || symptom == Symptom::failed_replies) {
       add(Type::errors, event);
     }
@@ -163,12 +178,14 @@ class FaultReader {
     if (is_step) add(Type::step, event);
     if (!is_step) begin(Type::drift, event);
     faults_.back().size = limited(event.clock_change());
+    faults_.back().moves_expiry = !bystanders_.has_unseen_data(event.node);
   }
 
   const history::Setup& setup_;
   const Timeline& timeline_;
   std::vector<Fault>& faults_;
   std::multimap<State, std::size_t> open_;  // Maps each open fault to its index in `faults_`.
+  const Bystanders bystanders_;
   ReplicationRoles roles_;
   std::optional<std::size_t> failover_;   // The index of the failover in progress.
   std::optional<std::size_t> read_only_;  // The index of the errors from a former master.
@@ -295,7 +312,7 @@ void read_setup(const history::Setup& setup, contract::Run& run) {
     run.locks.push_back({limited(lock.ttl), limited(lock.poll), limited(lock.request_timeout),
                          limited(lock.min_hold), limited(lock.restart_delay),
                          std::max(lock.permits, 1U), lock.nodes.size(),
-                         lock.group != 0 ? lock.group : lock.resource});
+                         lock.group != 0 ? lock.group : lock.resource, lock.guards});
     timeout = std::min({timeout, has_driver ? kSecond : lock.request_timeout, lock.ttl / 2});
     may_await_replicas |= lock.replicas > 0;
   }

@@ -13,34 +13,10 @@
 #include <algorithm>
 
 #include "reports/check/context.h"
-#include "reports/check/exclusion.h"
 #include "reports/check/index/contention.h"
 
 namespace holdfast::check {
 namespace {
-
-// Validity windows are only comparable if they belong to the same lock.
-bool windows_overlap(const Grant& a, const Grant& b) {
-  if (a.lock != b.lock || !a.window_known || !b.window_known) return false;
-  const Interval later = b.left_at_once() ? Interval{b.window.begin, b.window.end + 1} : b.window;
-  return overlap(a.window, later);
-}
-
-// Reports overlapping critical sections.
-void report_overlap(CheckContext& context, Exclusion& exclusion,
-                    std::span<const GrantIndex> holders, const Grant& grant, ResourceId resource) {
-  const Grant& first = context.grant(holders.front());
-  // Locks that share several resources are reported only for the first.
-  if (common_resource(*first.setup, *grant.setup) != resource) return;
-
-  Finding& finding = exclusion.add_violation(holders, grant);
-  finding.resource = resource;
-  add_event(finding, first.window_end);
-  add_event(finding, first.section_end);
-  add_event(finding, grant.section_end);
-  finding.leases_overlap = std::ranges::all_of(
-      holders, [&](GrantIndex one) { return windows_overlap(context.grant(one), grant); });
-}
 
 // Returns true if a client wanted a resource while another owner was active on it, even through
 // another lock, or still had a key there.
@@ -75,19 +51,8 @@ bool is_contended(const CheckContext& context) {
 
 }  // namespace
 
-// Visits the critical sections in the order of their start, once for each resource.
+// contract/contract.cc finds the overlaps, and finish() reports them.
 void check_mutual_exclusion(CheckContext& context) {
-  Exclusion exclusion(context, &Grant::section, context.history.resources.size());
-  for (const GrantIndex index : context.timeline.acquired) {
-    const Grant& grant = context.grant(index);
-    const auto is_other = [&](GrantIndex other) { return !context.grant(other).same_owner(grant); };
-    for (const ResourceId resource : guarded_by(*grant.setup)) {
-      exclusion.enter(resource, grant, is_other, [&](std::span<const GrantIndex> holders) {
-        report_overlap(context, exclusion, holders, grant, resource);
-      });
-    }
-  }
-
   if (context.timeline.acquired.empty()) return context.finish("no client acquired a lock");
   const bool contended = context.result.contended_grants > 0 || is_contended(context);
   context.finish(contended ? "" : "no contention");

@@ -18,6 +18,8 @@ Record::Record(const history::History& from)
         e.disrupts_process() || e.changes_topology() || e.changes_clock() ||
         e.is(Kind::process_started, Kind::fault_fired, Kind::fault_ended, Kind::hosts_separated);
     if (changes_state) index_state_change(i);
+    if (e.is(Kind::acquire_returned) && e.fencing_token() > 0)
+      fencing_tokens_.insert(e.fencing_token());
   }
 }
 
@@ -59,6 +61,14 @@ std::string Record::key_of(const Grant& grant, history::ActorId owner) const {
   const std::string client = actor(grant.actor);
   if (grant.setup->has_readers) return client + (grant.reads ? "'s read lock" : "'s write lock");
   return client + (grant.setup->permits > 1 ? "'s permit" : "'s key");
+}
+
+std::string Record::fencing_text(std::int64_t token) const {
+  constexpr std::int64_t kLongest = 999'999;  // A reader can compare six digits at a glance.
+  const auto found = fencing_tokens_.find(token);
+  if (found == fencing_tokens_.end() || *fencing_tokens_.rbegin() <= kLongest)
+    return std::to_string(token);
+  return "#" + std::to_string(1 + std::distance(fencing_tokens_.begin(), found));
 }
 
 const history::LockSetup* Record::lock(history::ResourceId resource) const {

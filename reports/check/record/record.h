@@ -68,6 +68,10 @@ struct Record : check::Timeline {
   // `owner` names the client if `grant` is the unused element 0.
   std::string key_of(const Grant& grant, history::ActorId owner = 0) const;
 
+  // Returns a fencing token as reports show it. A long one, such as a timestamp, is replaced by its
+  // rank among the tokens of the run: "#1" is the lowest.
+  std::string fencing_text(std::int64_t token) const;
+
   // Returns all grants, without the unused element 0.
   std::span<const Grant> all_grants() const { return std::span(grants).subspan(1); }
   // Return null for an unknown id, for index 0, and for a resource that is not a lock.
@@ -122,7 +126,7 @@ struct Record : check::Timeline {
   int last_entry_ = 0;
   std::set<std::pair<StateChange, EventIndex>> changes_;
   std::vector<EventIndex> master_changes_;
-  std::set<std::int64_t> splits_;
+  std::set<std::int64_t> splits_, fencing_tokens_;
 };
 
 // Returns the index of the first event later than `at`.

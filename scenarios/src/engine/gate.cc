@@ -25,22 +25,10 @@ bool allows(const Scenario& scenario, std::string_view check) {
   return scenario.expected(check).value_or(Expectation::holds) != Expectation::holds;
 }
 
-// Returns true if the file may expect this harm for another reason than a bug. Then the harm alone
-// does not name a bug, which would otherwise hide behind it.
-bool may_mean_other_harm(const Scenario& scenario, Check harm) {
-  if (!scenario.expect_causes.empty()) return true;  // The file says what it means.
-  if (scenario.application) return false;            // An application has no design limits.
-
-  // Every lock can have two holders. Other harm needs a fault that no lock survives.
-  const auto is_of_client = [&](const model::FaultSpec& fault) {
-    return fault.is<model::Pause, model::Crash, model::Cancel>() &&
-           is_client(scenario, fault.target);
-  };
-  const auto has_wrong_clock = [](const model::ServerSpec& server) {
-    return server.clock_offset != Duration::zero() || server.clock_ppm != 0;
-  };
-  return follows_lost_lease(harm) || !std::ranges::all_of(scenario.faults, is_of_client) ||
-         std::ranges::any_of(scenario.servers, has_wrong_clock);
+// Returns true if a correct lock can have this harm, too. A bug could then hide behind it.
+bool can_be_excused(Check harm) {
+  return harm != Check::library_crash && harm != Check::loss_notification &&
+         harm != Check::undisturbed_hold;
 }
 
 // Returns true if a violation in `runs` of the checked runs is too rare for the expectation.
@@ -115,7 +103,9 @@ bool is_unnamed_bug(const Scenario& scenario, const check::Finding& finding) {
   // Some causes are also checks.
   if (finding.cause != check::Cause::none && allows(scenario, finding.entry().name)) return false;
 
-  return !allows(scenario, name(finding.check)) || may_mean_other_harm(scenario, finding.check);
+  // An application has no design limits.
+  return !allows(scenario, name(finding.check)) || !scenario.expect_causes.empty() ||
+         (!scenario.application && can_be_excused(finding.check));
 }
 
 bool is_unexpected(const Scenario& scenario, const check::CheckResult& run, Check check,

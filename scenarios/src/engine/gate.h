@@ -3,7 +3,7 @@
 // under the same faults, a *design limit* is harm that it does not, and the rest are *weaknesses*.
 //
 //   1. A bug fails, unless the file names it: by its cause, or in "accept". Its harm alone names
-//      it only if a correct lock cannot have that harm there, so "two holders" never does.
+//      it only if no correct lock ever has that harm, so "two holders" and "a stuck lock" do not.
 //   2. Other harm fails a scenario, unless "expect" names it. It fails a test if a cell of the
 //      table misses its limit, or with --strict. That limit is the file's requirement, or else the
 //      baseline. In CI, a table without any limit fails too.

@@ -90,9 +90,4 @@ Outcome leading_harms(const check::CheckResult& run) {
   return harms;
 }
 
-bool follows_lost_lease(check::Check check) {
-  if (check == check::Check::undisturbed_hold) return false;  // It is about a valid lease.
-  return is_stage_of_two_holders(check) || check::is_damage(check);
-}
-
 }  // namespace holdfast::engine

@@ -25,10 +25,6 @@ bool is_cause_or_effect(const check::CheckResult& run, const Outcome& outcome, c
 // another of its harms.
 Outcome leading_harms(const check::CheckResult& run);
 
-// Returns true if a holder that loses its lease can violate the check: two holders, the steps that
-// lead to them, and the damage that they do.
-bool follows_lost_lease(check::Check check);
-
 // Returns true if a violation of the check only hints at a race in an application.
 inline bool is_only_a_warning(check::Check check) {
   return check == check::Check::printed_overlap || check == check::Check::lock_misuse;

@@ -28,19 +28,11 @@ void add_labels(const model::Scenario& scenario, report::ViolationRun& run) {
 
   // Work that outlasts the lease causes two holders without any fault or mistake. Name it as a
   // second cause, because the harm would remain after the first cause is fixed.
-  Finding long_work;
-  long_work.excuse = check::Excuse::long_work;
-  const auto overlaps = classify(scenario, run.history, run.check_result, Check::mutual_exclusion);
-  const bool is_second_cause = std::ranges::any_of(overlaps, [&](const Finding& one) {
-    if (!one.is_overdetermined) return one.is(long_work.excuse);
-    const report::Grant& holder = *record.grant(one.first_grant);
-    const bool was_paused = record.next({history::Kind::process_paused, holder.actor},
-                                        holder.called.event) < holder.section_end;
-    return !was_paused && holder.section.end - holder.confirmed_at() > holder.lease;
-  });
-  const bool is_of_two_holders = explained.check <= Check::stale_write;
-  if (is_second_cause && is_of_two_holders && !explained.is(long_work.excuse)) {
-    run.labels.push_back(long_work.labelled());
+  constexpr auto kLongWork = check::Excuse::long_work;
+  if (explained.check > Check::stale_write || explained.is(kLongWork)) return;
+  for (const Finding& one :
+       classify(scenario, run.history, run.check_result, Check::mutual_exclusion)) {
+    if (one.is(kLongWork)) run.labels.push_back(one.labelled());
   }
 }
 

@@ -15,7 +15,7 @@ bool Instance::execute(SessionId id, const CommandSpec& spec, const Command& com
 
   Execution execution{*this, process_, data_, spec, command, result, id};
   if (MessageLog* const log = process_.kernel().message_log()) [[unlikely]] {
-    log->runs({process_.options().node, id}, command, (spec.flags & kWrites) != 0);
+    log->runs({process_.options().node, id}, command, data_.command(), (spec.flags & kWrites) != 0);
   }
   run(execution);
 

@@ -70,6 +70,7 @@ ServerObserver::Key Dataset::describe(const Entry& entry) const {
   key.content = &entry.value;
   key.session = sender_.session;
   key.sent = sender_.sent;
+  key.command = sender_.command;
   if (entry.present() && entry.end_ms() != kNoDeadline) {
     // A deadline that would overflow is reported as one in the next century, not as unknown.
     constexpr std::int64_t kLatestDeadlineMs = 4'500'000'000'000;

@@ -42,7 +42,7 @@ class Dataset {
   // Starts a command. All its expiry checks use the time read here (conformance case E4).
   void begin(Sender sender = {}) {
     sender_ = sender;
-    command_ = ++commands_;
+    command_ = sender_.command = ++commands_;
     start_time_ = wall_now();
     now_ms_ = whole_ms(start_time_);
     if (!suspended_) keys_->compact_if_needed();

@@ -165,3 +165,27 @@ def test_lock_must_follow_a_failover():
         result = run(driver("any_topology", mistake=mistake), servers=servers, until="400s",
                      clients={"A": turn() + turn("360s")}, faults=[{"crash": "n1", "at": "3s", "restart_after": "10s"}])
         assert (result.status, result.bugs) == (len(bugs), bugs)
+
+
+LATE_RELEASE = {"A": works("3s", "1s", "0s"), "B": works("1500ms", "3500ms", "0s"), "C": works("100ms", "4200ms", "5s")}
+
+
+@pytest.mark.parametrize("host, bugs", [("r", {"deleted-by-non-owner"}), ("n1", set())])
+def test_restart_excuses_a_lost_key_only_on_the_master(host, bugs):
+    assert run({"protocol": "bare-del"}, servers={"n1": {}, "r": {"replica_of": "n1"}}, clients=LATE_RELEASE,
+               faults=[{"crash": host, "at": "3600ms", "restart_after": "100ms"}]).bugs == bugs
+
+
+@pytest.mark.parametrize("steps, bugs", [([{"sleep": "6s"}], {"deleted-by-non-owner"}),
+                                         (turn("9s"), {"deleted-by-non-owner"}), (turn("200ms"), set())])
+def test_wall_clock_excuses_only_what_follows_a_call_of_its_client(steps, bugs):
+    lock = protocol(claim="none", clock="wall", release=[{"send": ["DEL", "$key"]}])
+    assert run(lock, clients=LATE_RELEASE | {"Z": steps}, faults=[{"clock": "Z", "step": "20ms", "at": "100ms"}]).bugs == bugs
+
+
+def test_dead_replica_excuses_a_stall_only_if_the_lock_waits_for_it():
+    scenario = {"servers": {"n1": {}, "r": {"replica_of": "n1"}}, "clients": {"A": works("2s"), "B": turn("1s")},
+                "faults": [{"crash": "r", "at": "200ms"}, {"crash": "A", "at": "500ms"}]}
+    assert run({"protocol": "setnx-only"}, **scenario).bugs == {"key-without-ttl"}
+    for waits in {"replicas": 1}, flawed(replicas=1):
+        assert not run(waits, **scenario).bugs

@@ -100,6 +100,16 @@ bool has_low_latency(const Scenario& scenario, const history::Setup& setup) {
          check::slowest_request(setup) < model::request_timeout(scenario.lock).count();
 }
 
+// Decides Setup::needs_all_servers. A live run does not show every server that a driver contacts.
+bool needs_all_servers(const Scenario& scenario, const history::Setup& setup) {
+  const model::Protocol* const protocol = scenario.lock.protocol();
+  const auto counts_replicas = [](const auto& server) { return server.min_replicas_to_write > 0; };
+  return scenario.cluster || scenario.lock.options.replicas > 0 ||
+         (protocol != nullptr && (protocol->uses("WAIT") || protocol->uses("wait"))) ||
+         std::ranges::any_of(scenario.servers, counts_replicas) ||
+         (setup.world == history::World::live && !setup.drivers.empty());
+}
+
 // Assigns the node ids, and lists the nodes that store data.
 void describe_nodes(const Scenario& scenario, History& history) {
   for (const auto& server : scenario.servers) history.nodes.intern(server.name);
@@ -222,6 +232,7 @@ void init_history(const Scenario& scenario, history::World world, History& histo
   const bool may_sync_late = std::ranges::any_of(scenario.servers, syncs_late) &&
                              std::ranges::any_of(scenario.faults, hits_server);
   setup.replicas_lag = scenario.replication_lag != nullptr || may_sync_late;
+  setup.needs_all_servers = needs_all_servers(scenario, setup);
   setup.checks_handover = checks_handover(scenario);
   // The simulator's longest delay is p99 + (p99 - median).
   const Duration longest_delay = 2 * scenario.latency.p99 - scenario.latency.median;

@@ -27,6 +27,12 @@ struct NotSimulated : std::runtime_error {
 // Simulates each lock only once; see key_probe.h. Thread-safe.
 std::string probe_keys(const model::Scenario& scenario);
 
+// A key as a server stores it.
+struct ServerKey {
+  std::string name, value;  // A collection's value lists its members.
+  history::Event write;     // The last key_set or key_ttl_changed, with its node and deadline.
+};
+
 class SimRun {
  public:
   // `scenario` must outlive this object.
@@ -45,6 +51,9 @@ class SimRun {
   std::vector<report::OutputLine> record_messages(std::uint64_t seed, history::Nanos focus);
   const traffic::Traffic& traffic() const;  // Of an application. Valid like history().
   const std::vector<traffic::Conclusion>& conclusions() const;  // They point into traffic().
+  // Like run(), but returns the keys that the lock's servers have at the time `at`. Not for an
+  // application.
+  std::vector<ServerKey> keys_at(std::uint64_t seed, history::Nanos at);
   // Simulates one seed up to the probe's time, and fills in its stacks. Leaves history() invalid.
   void probe_stacks(std::uint64_t seed, external::StackProbe& probe);
   // Throws external::Failure if the last run had child processes, and its fingerprint differs from

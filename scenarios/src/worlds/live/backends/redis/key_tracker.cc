@@ -66,7 +66,7 @@ void KeyTracker::write(Event event, Instant at, const Name& name) {
   event.resource = ids_.key_id(name.first, name.second);
   if (event.resource == 0) return;
   event.token = ids_.content_id(keys_.at(name).content.members);
-  if (event.actor != 0) event.set_sent((at_ - sent_).count(), port_);
+  if (event.actor != 0) event.set_sent((at_ - sent_).count(), port_).command = number_;
   history_.add(at, event);
 }
 
@@ -231,7 +231,8 @@ void KeyTracker::record_command(std::span<const MonitorLine> lines) {
       .text = sim::message_text(command),
       .ran = history_.since_start(at_),
       .writes = std::ranges::any_of(accessed_, [](const auto& key) { return key.second; }),
-      .script = scripts_.source_of(command)};
+      .script = scripts_.source_of(command),
+      .number = number_};
   for (const MonitorLine& call : lines.subspan(1)) {
     sim::add_call(message, sim::message_text(command_of(call)));
   }
@@ -244,6 +245,7 @@ void KeyTracker::replay(const std::vector<MonitorLine>& lines,
     // Apply the next command, and the commands that it called if it is a script.
     const MonitorLine& command = *next;
     at_ = source_.times.host_before(command.server_time, command.arrived);
+    ++number_;
     identify_sender(command);
     accessed_.clear();
     do {
@@ -263,6 +265,7 @@ void KeyTracker::replay(const std::vector<MonitorLine>& lines,
       Event event{
           .kind = Kind::command_executed, .actor = actor_, .node = source_.node, .resource = id};
       event.token = ids_.command_id(command_of(command));
+      event.command = number_;
       history_.add(at_, event.set_changed_key(changed).set_sent((at_ - sent_).count(), port_));
     }
   }

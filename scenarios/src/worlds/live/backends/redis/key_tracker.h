@@ -92,6 +92,7 @@ class KeyTracker {
   // The current command or script: its sender, its time, and whether it changed each of its keys.
   history::ActorId actor_ = 0;
   std::uint16_t port_ = 0;
+  std::uint32_t number_ = 0;  // See history::Event::command.
   Instant sent_{}, at_{};
   std::map<history::ResourceId, bool> accessed_;
 };

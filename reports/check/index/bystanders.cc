@@ -1,0 +1,55 @@
+#include "reports/check/index/bystanders.h"
+
+#include <algorithm>
+
+namespace holdfast::check {
+namespace {
+
+// Returns true if the reply to the command can depend on the state of a replica.
+bool asks_about_replicas(const history::Message& command) {
+  return command.text.starts_with("WAIT") || command.text.starts_with("INFO") ||
+         command.text.starts_with("ROLE");
+}
+
+}  // namespace
+
+Bystanders::Bystanders(const history::History& history, const Timeline& timeline)
+    : setup_(history.setup) {
+  for (const GrantIndex call : timeline.calls) {
+    callers_.insert(setup_.process_of(timeline.grants[call].actor));
+  }
+  if (callers_.empty() || !(history.exchanges || setup_.evidence.server_keys)) return;
+
+  for (const history::NodeSetup& server : setup_.nodes) {
+    if (!server.guarded) unseen_.insert(server.node);
+  }
+  const auto use = [&](NodeId node) {
+    while (unseen_.erase(node) > 0) {  // The data of a replica comes from its master.
+      node = std::ranges::find(setup_.nodes, node, &history::NodeSetup::node)->replica_of;
+    }
+  };
+  for (const history::LockSetup& lock : setup_.locks) std::ranges::for_each(lock.nodes, use);
+  if (unseen_.empty()) return;
+
+  // A failover by Sentinels waits for the other replicas.
+  const bool has_sentinels = history.nodes.size() > 1 + setup_.nodes.size();
+  for (const Event& event : history.events) {
+    const bool takes_over = event.is(Kind::node_promoted, Kind::master_changed, Kind::slot_moved);
+    if (takes_over || (event.is_command() && event.actor != 0)) use(event.node);
+    if (event.is(Kind::node_demoted)) use(event.master());
+    needs_all_servers_ |= takes_over && has_sentinels;
+  }
+  if (history.exchanges) std::ranges::for_each(*history.exchanges, use, &history::Exchange::node);
+  needs_all_servers_ |=
+      !setup_.drivers.empty() && std::ranges::any_of(history.messages, asks_about_replicas);
+}
+
+bool Bystanders::are_hit_by(const Event& event) const {
+  if (event.actor != 0 && !callers_.empty() && !callers_.contains(setup_.process_of(event.actor))) {
+    return true;
+  }
+  const NodeId peer = event.is(Kind::fault_fired, Kind::hosts_separated) ? event.peer() : NodeId{0};
+  return !needs_all_servers_ && (has_unseen_data(event.node) || has_unseen_data(peer));
+}
+
+}  // namespace holdfast::check
