@@ -131,6 +131,14 @@ std::string use_renewal_after_error(Scenario& scenario) {
   return std::exchange(protocol->renew_after_error, true) ? "" : "renew_after_error: true";
 }
 
+// Half of the TTL is the longest min_hold that safely fits into a lease without a watchdog.
+std::string use_min_hold(Scenario& scenario) {
+  LockOptions& options = scenario.lock.options;
+  if (uses_drivers(scenario) || options.min_hold >= options.ttl / 2) return "";
+  options.min_hold = options.ttl / 2;
+  return "min_hold: " + model::duration_literal(options.min_hold);
+}
+
 // Combines WAIT with abort_on_loss. WAIT makes the renewals on a deposed master fail, but that
 // helps only if the holder then stops, or if the resource rejects the holder's writes.
 std::string use_wait_and_stop(Scenario& scenario) {
@@ -272,9 +280,17 @@ constexpr auto kRemedies = std::to_array<Remedy>({
      report::FixScope::deployment},
 });
 
-// Helps only a holder that keeps running while it cannot renew.
+// Helps only a holder that keeps running.
 constexpr Remedy kStopOnLoss{"stop on loss", "Stop working once the lease is lost",
                              "the work must be safe to interrupt", use_stop_on_loss};
+
+constexpr Remedy kMinHold{"minimum hold",
+                          "Keep the lock until every client has tried",
+                          "a client that comes later than that still runs the task again",
+                          use_min_hold,
+                          report::FixScope::option,
+                          nullptr,
+                          /*may_refuse=*/true};
 
 // Fixes that combine WAIT with a change to the application, beyond the lock's options.
 constexpr auto kFailoverPairs = std::to_array<Remedy>({
@@ -465,9 +481,15 @@ class FixTrial {
 
   // Tests the fix, and adds a warning if it breaks a check that held in all runs without it.
   report::TestedFix test(Fix fix) {
-    // A fix that works by refusing the lock during the fault must still grant it without the fault.
+    // Refusing the lock is a fix only if a grant would have done the harm: one whose key the
+    // servers then lose, or the second one of a task. The former must still succeed without the
+    // faults.
+    const bool has_lost_key =
+        diagnosis_.is(check::Excuse::failover, check::Excuse::restart, check::Cause::wait_ignored);
+    const bool holds_longer = fix.scenario.lock.options.min_hold > scenario_.lock.options.min_hold;
     fix.may_refuse =
-        fix.may_refuse && grants_without_faults(fix.scenario) >= grants_without_faults(scenario_);
+        fix.may_refuse && (holds_longer || (has_lost_key && grants_without_faults(fix.scenario) >=
+                                                                grants_without_faults(scenario_)));
     Checks violated;
     Verdict verdict = judge(fix, violated);
 
@@ -490,7 +512,7 @@ class FixTrial {
     return {fix.name, fix.change, outcome, detail, fix.scope, warns, fix.advice, fix.price};
   }
 
-  bool follows(check::Excuse limit) const { return diagnosis_.is(limit); }
+  bool follows(auto... reasons) const { return diagnosis_.is(reasons...); }
 
  private:
   // kMinViolations means five failing seeds besides the first. A useless change then hides all five
@@ -766,10 +788,12 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
   FixTrial trial(scenario, seed, check);
   std::vector<report::TestedFix> results;
   std::vector<Fix> fixes = applicable_fixes(scenario);
-  const bool may_notice_loss = trial.follows(check::Excuse::outage) ||
-                               trial.follows(check::Excuse::long_work) ||
-                               trial.follows(check::Excuse::watchdog_gives_up);
-  if (may_notice_loss) add_fix(scenario, kStopOnLoss, fixes);
+  using enum check::Excuse;
+  if (trial.follows(outage, long_work, watchdog_gives_up, failover, restart, eviction, server_clock,
+                    check::Cause::not_renewed)) {
+    add_fix(scenario, kStopOnLoss, fixes);
+  }
+  if (trial.follows(check::Cause::early_unlock)) add_fix(scenario, kMinHold, fixes);
   while (results.size() < fixes.size()) {
     const auto test = [&] { results.push_back(trial.test(std::move(fixes[results.size()]))); };
     if (!util::run_unless(should_stop, test)) break;
@@ -788,7 +812,9 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
 void advise(const Scenario& scenario, const std::vector<report::TestedFix>& fixes,
             report::ViolationRun& run) {
   const check::Finding& finding = run.explanation.finding;
-  if (run.labels.empty() || !finding.is_limit() || finding.cause != check::Cause::none) return;
+  const bool has_setting = finding.is(check::Cause::early_unlock, check::Cause::not_renewed) &&
+                           !finding.is_bug() && std::ranges::any_of(fixes, works);
+  if (run.labels.empty() || !(finding.is_limit() || has_setting)) return;
   std::string& remedy = run.labels.front().remedy;
   if (finding.is(check::Excuse::server_clock) &&
       std::ranges::count(run.history.events, Kind::clock_stepped, &history::Event::kind) == 0) {

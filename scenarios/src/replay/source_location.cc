@@ -9,12 +9,19 @@
 #include <filesystem>
 #include <iterator>
 #include <ranges>
+#include <sstream>
 
+#include "reports/diagnose/messages.h"
+#include "reports/diagnose/origin.h"
+#include "reports/explain/commands.h"
 #include "reports/explain/explain.h"
+#include "reports/text/plain_text.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/replay/collision.h"
 #include "scenarios/src/replay/stack_frames.h"
+#include "scenarios/src/replay/stuck_lock.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::replay {
@@ -162,6 +169,70 @@ report::SourceLocation locate_command(const model::Scenario& scenario,
   return location;
 }
 
+// Returns the line of the driver's file that first names a function for this kind of call.
+report::SourceLocation find_in_driver(const model::DriverSpec& driver, check::LockCall kind) {
+  std::string names = "acquire";
+  if (kind == check::LockCall::release) names = "release";
+  if (kind == check::LockCall::renewal) names = "extend";
+  const RE2 function(R"((?i)^[^#/*"]*\b()" + names + R"()\s*[(=:])");
+
+  std::istringstream lines(model::read_text_file(driver.file).value_or(""));
+  Frame frame{driver.file, 1, ""};
+  for (std::string line; std::getline(lines, line); ++frame.line) {
+    if (RE2::PartialMatch(line, function, &frame.function))
+      return describe_location({frame}, driver);
+  }
+  return {};
+}
+
+// Locates a bug that blames no command: by the last command of the call that went wrong, or else
+// by the nearest one of a call of the same kind.
+report::SourceLocation locate_harmed_call(const model::Scenario& scenario,
+                                          const report::ViolationRun& run) {
+  const report::Record record(run.history);
+  const check::Finding& bug = run.explanation.finding;
+  const report::HarmedCall call(record, bug);
+  if (call.grant == nullptr) return {};
+  const model::DriverSpec* const driver =
+      driver_of(scenario, scenario.clients[call.grant->actor - 1U]);
+  if (driver == nullptr) return {};
+
+  // A cause knows which call made the mistake. A lock that reports no loss has its watchdog.
+  check::LockCall kind =
+      bug.cause == check::Cause::none && call.kind != check::LockCall::hold ? call.kind : bug.call;
+  const bool is_harmed_call = kind == call.kind;
+  if (kind == check::LockCall::reentry) kind = check::LockCall::acquire;
+  std::vector<report::SentCommand> commands = lock_commands(record);
+  std::ranges::sort(commands, {}, [&](const report::SentCommand& one) {
+    return std::tuple(!(is_harmed_call && report::contains(call.sent, one.message)),
+                      one.call_name() != name(kind), one.message->sent >= bug.harmed_at(),
+                      -one.message->sent, one.message);
+  });
+
+  report::SourceLocation location;
+  const report::SentCommand* const best = commands.empty() ? nullptr : commands.data();
+  const bool is_own =
+      best != nullptr && is_harmed_call && report::contains(call.sent, best->message);
+  const auto locate_best = [&] {
+    const auto index = static_cast<std::size_t>(best->message - run.history.messages.data());
+    location = locate_command(scenario, run, {.message = index, .is_in_call = best->is_in_call()});
+    location.note =
+        fmt::format("At {}, {}'s process sent {} from this line.",
+                    report::seconds(best->message->sent), record.actor(best->message->client),
+                    best->message->script.empty() ? report::name_of(*best->message) : "a script");
+  };
+  if (best != nullptr && (is_own || best->call_name() == name(kind))) locate_best();
+  if (location.stack.empty()) location = find_in_driver(*driver, kind);
+  if (location.stack.empty() && best != nullptr) locate_best();
+  if (location.stack.empty()) location.note.clear();
+
+  if (is_harmed_call && call.sent_nothing()) {
+    location.note = fmt::format("{}'s {} sent no command.{}{}", record.actor(call.grant->actor),
+                                name(call.kind), location.note.empty() ? "" : " ", location.note);
+  }
+  return location;
+}
+
 }  // namespace
 
 void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
@@ -173,6 +244,9 @@ void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
 
   run.location = locate_command(scenario, run, run.explanation.command);
   const check::Finding& finding = run.explanation.finding;
+  if (run.location.stack.empty() && finding.is_bug())
+    run.location = locate_harmed_call(scenario, run);
+  show_stuck_lock(scenario, run);
   if (run.location.is_background && finding.is(check::Cause::extended_by_non_owner) &&
       finding.call == check::LockCall::acquire && scenario.lock.options.watchdog) {
     run.labels.front().remedy += " Start the watchdog only after the acquire has succeeded.";
@@ -183,8 +257,12 @@ void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
     return;
   }
   for (report::Transcript::Row& row : run.explanation.transcript.rows) {
-    const report::SourceLocation place =
-        locate_command(scenario, run, {.message = row.message, .is_in_call = row.is_in_call});
+    report::FaultyCommand command{.message = row.message, .is_in_call = row.is_in_call};
+    if (row.is_wait) {
+      command.blocked_at = row.at;
+      command.process = run.history.setup.process_of(finding.first_actor);
+    }
+    const report::SourceLocation place = locate_command(scenario, run, command);
     if (place.stack.empty()) continue;
     const Frame& frame = place.stack[place.chosen];
     row.line =

@@ -286,10 +286,19 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
   result.not_met_reason = failures_text(scenario, tally, failures);
   result.unnamed_bugs.assign(tally.unnamed_bugs.begin(), tally.unnamed_bugs.end());
   if (!result.met) result.fitting_expect = fitting_expect(scenario, world, tally);
-  result.starved = tally.runs_violated == 0 && !tally.starved.empty();
+  const bool is_blocked =
+      Duration(tally.unused) > longest_unused_time(scenario) && tally.unused != check::kForEver;
+  result.starved = is_blocked || (tally.runs_violated == 0 && !tally.starved.empty());
+  if (is_blocked) result.unused = tally.unused;
   result.verdict_text = verdict_text(scenario, result, tally);
   result.has_warning = !tally.totals.version_warnings.empty();
   return result;
+}
+
+Duration longest_unused_time(const model::Scenario& scenario) {
+  const LockOptions& lock = scenario.lock.options;
+  const Duration intended = scenario.lock.is_left_to_expire ? lock.ttl : lock.min_hold;
+  return scenario.max_unused.value_or(intended + Duration(check::kLongestRecovery));
 }
 
 }  // namespace holdfast::run

@@ -9,6 +9,7 @@
 #include "scenarios/src/engine/runner.h"
 #include "scenarios/src/replay/fixes.h"
 #include "scenarios/src/replay/labels.h"
+#include "scenarios/src/replay/protections.h"
 #include "scenarios/src/replay/recorded_runs.h"
 #include "scenarios/src/replay/redundant_faults.h"
 #include "scenarios/src/replay/source_location.h"
@@ -51,6 +52,26 @@ std::string first_setback(const history::History& history) {
     return text(e) + (lacks_watchdog ? "; no watchdog renewed it" : "");
   }
   return failure;
+}
+
+// Says what has kept a traced run safe, and what would keep the lock from being unused for long.
+void explain_settings(const model::Scenario& scenario, const RunPlan& plan,
+                      const engine::Tally& tally, report::ScenarioResult& result) {
+  const Duration limit = longest_unused_time(scenario);
+  if (result.violations.empty() && Duration(tally.unused) > limit &&
+      (plan.always_test_fixes || !uses_drivers(scenario))) {
+    result.unused_remedy = replay::remedy_for_unused_lock(scenario, tally.unused_seed, limit);
+  }
+
+  for (report::ViolationRun& run : result.traces) {
+    if (run.check_result.verdict != check::RunVerdict::no_violation) continue;
+    std::string& sentence = run.explanation.sentence;
+    if (plan.always_test_fixes || is_fast_to_replay(run.history, false))
+      sentence += replay::what_saved_run(scenario, run.seed);
+    if (!result.unused_remedy.empty())
+      sentence += " But the lock was unused for long. " + result.unused_remedy;
+    run.explanation.summary.headline = sentence;
+  }
 }
 
 using check::Check;
@@ -133,6 +154,7 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
         std::ranges::find(result.violations, plan.first_seed, &report::ViolationRun::seed);
     result.traces = {as_trace(known == result.violations.end() ? record(plan.first_seed) : *known)};
   }
+  if (!scenario.application && !stop) explain_settings(scenario, plan, tally, result);
 
   result.seconds = tally.seconds + engine::seconds_since(start);
   return result;

@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 import pytest
-from harness.locks import explain, protocol, turn, works
+from harness.locks import RENEW, explain, protocol, turn, works
 from harness.program import SCENARIOS, assert_golden, holdfast, read, read_json, write
 
 INCIDENTS = SCENARIOS / "incidents"
@@ -87,3 +87,30 @@ def test_fix_that_depends_on_the_time_of_the_fault_gets_no_credit():
 @pytest.mark.live
 def test_incidents_on_real_redis():
     assert "16 of 16" in holdfast("run --world both", INCIDENTS).output
+
+
+def outcomes_of(result):
+    return {fix["name"]: fix["outcome"] for fix in result.scenarios[0]["violations"][0]["fixes"]}
+
+
+def test_failover_that_loses_no_key_is_not_blamed_and_wait_only_blocks_the_lock():
+    lock = protocol(claim="none", renew=[RENEW], every="4s", renew_after_error=False) | {"ttl": "12s", "request_timeout": "1s"}
+    result = explain(lock, servers={"n1": {"sentinels": 3, "down_after": "1s"}, "n2": {"replica_of": "n1"}},
+                     clients={"A": works("15s"), "B": works("1s", "10s", "10s")}, faults=[{"crash": "n1", "at": "3800ms"}])
+    assert result.labels == {"not-renewed"}
+    assert outcomes_of(result).items() >= {"renew after errors": "prevents it", "WAIT": "only blocks the lock"}.items()
+
+
+@pytest.mark.parametrize("start, outcome", [("1s", "prevents it"), ("40s", "does not prevent it")])
+def test_repeated_task_is_advised_a_minimum_hold_only_if_that_works(start, outcome):
+    result = explain({"ttl": "60s"}, guarded={"mail": {"checked_by": ["runs-once"]}},
+                     clients={"A": turn("0s", "0s", {"write": "mail"}), "B": turn(start, "0s", {"write": "mail"})})
+    assert result.labels == {"early-unlock"}
+    assert outcomes_of(result)["minimum hold"] == outcome
+    assert ("min_hold: 30s" in result.findings[0]["remedy"]) == (outcome == "prevents it")
+
+
+@pytest.mark.parametrize("work, is_needed", [("5s", True), ("1s", False)])
+def test_safe_page_names_only_a_protection_that_the_run_needed(work, is_needed):
+    explain({"watchdog": True}, clients={"A": works(work), "B": turn("500ms")})
+    assert ("Without the watchdog, this run has two holders" in read("reports-out/case-sim-seed-1.trace.html")) == is_needed

@@ -2,6 +2,7 @@
 
 import pytest
 from harness.locks import assert_label, assert_passes, assert_separates, driver, flawed, judge, plain, run, turn, works
+from harness.program import assert_golden
 
 
 def test_stall_that_ends_is_told_from_one_that_does_not():  # redlock-universal 0.8.2 and 0.8.5
@@ -79,3 +80,47 @@ def test_health_check_during_a_back_off_is_no_poll():
     result = run(driver("polling_lock", waiter="breaker") | {"ttl": "1s"}, clients={"A": turn("1s", "30s"), "B": turn()},
                  faults=[{"error": "n1", "text": "OOM command not allowed", "at": "990ms", "for": "50ms"}])
     assert result.labels == {"slow-recovery"}
+
+
+CRASHED_HOLDER = {"clients": {"A": works("800ms", "0s", "0s"), "B": turn("200ms")}, "faults": [{"crash": "A", "at": "500ms"}]}
+
+
+@pytest.mark.parametrize("more", [[], [{"delay": ["B", "n1"], "by": "1ms", "at": "0s"}]])
+def test_expect_must_name_the_bug_whatever_the_faults_are(more):
+    scenario = CRASHED_HOLDER | {"faults": CRASHED_HOLDER["faults"] + more}
+    run({"protocol": "setnx-only"}, expect="a stuck lock", status=1, **scenario)
+    run({"protocol": "setnx-only"}, expect="key-without-ttl causes a stuck lock", status=0, **scenario)
+
+
+def why_stuck(result):
+    rows = result.scenarios[0]["violations"][0]["explanation"]["run"]["rows"]
+    text = "\n".join(f"{row['text']} {row.get('line', '')}" for row in rows)
+    return text[text.index("Why "):]
+
+
+def test_report_shows_the_blocking_key_and_its_last_write():
+    assert_golden("stuck_behind_a_key", why_stuck(run({"protocol": "setnx-only"}, **CRASHED_HOLDER)))
+
+
+def test_report_shows_a_counter_and_what_the_release_did():
+    result = run(driver("counter_semaphore", mistakes="never-frees"), clients={"A": turn(), "B": turn("1s")})
+    assert_golden("stuck_behind_a_counter", why_stuck(result))
+
+
+def test_report_says_that_the_key_is_free_and_that_the_call_sent_nothing():
+    clients = {"A": works("200ms", "0s", "0s"), "B": turn("100ms", "0s") + turn("800ms", "0s")}
+    clients["B"][1]["on_failure"] = "skip"
+    result = run(driver("shared_state", mistake="refusal-leaks"), clients=clients)
+    assert_golden("stuck_without_a_key", why_stuck(result))
+    location = result.scenarios[0]["violations"][0]["location"]
+    assert "sent no command" in location["note"]
+    assert location["stack"][location["chosen"]]["file"].endswith("shared_state.py")
+
+
+def test_callers_that_are_refused_for_a_day_are_not_safe():
+    attempt = [{"sleep": "10m"}, {"acquire": "job", "on_failure": "skip"}, {"work": "30s"}, {"release": "job"}]
+    scenario = {"clients": {"A": works("30s"), "B": [{"repeat": 150, "steps": attempt}]}, "faults": [{"crash": "A", "at": "10s"}]}
+    blocked = run({"ttl": "24h", "watchdog": False}, **scenario)
+    assert blocked.scenarios[0]["starved"] and "23.8 hours" in blocked.text
+    assert "ttl: 30s, watchdog: true" in blocked.scenarios[0]["remedy"]
+    assert "starved" not in run({"ttl": "30s", "watchdog": True}, **scenario).scenarios[0]
