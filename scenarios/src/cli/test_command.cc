@@ -399,6 +399,13 @@ class LockTest {
       for (const std::string& id : example.ids()) is_new |= printed_ids_.insert(id).second;
       if (!is_new) continue;
       const bool is_first = printed_keys_.insert(example.finding.key()).second;
+      const auto was_printed = [&](const check::Finding& one) {
+        return one.key() != example.finding.key() && printed_keys_.contains(one.key());
+      };
+      const auto earlier = std::ranges::find_if(example.symptoms, was_printed);
+      if (is_first && earlier != example.symptoms.end()) {
+        print("\nThe next finding explains " + earlier->title() + " above, and replaces it.");
+      }
       print(is_first ? suite::render_finding(example) : suite::render_worse_finding(example));
     }
   }

@@ -19,6 +19,7 @@ std::vector<Unchecked> list_unchecked(const plan::Subject& subject);
 // Replays the scenario `found` as if the lock file declared that the process owns the lock, or that
 // the key is left to expire. If the bug then disappears, returns advice to add that declaration.
 // Otherwise returns "". Throws like SimRun::run().
-std::string fitting_shape(const model::Scenario& found, const Example& bug);
+std::string fitting_setting(const plan::Subject& subject, const model::Scenario& found,
+                            const Example& bug, const SearchOptions& options);
 
 }  // namespace holdfast::search

@@ -1,10 +1,11 @@
 #include "scenarios/src/search/duplicates.h"
 
 #include <algorithm>
-#include <set>
+#include <functional>
 #include <tuple>
 
 #include "reports/check/thresholds.h"
+#include "scenarios/src/engine/classify.h"
 
 namespace holdfast::search {
 namespace {
@@ -30,46 +31,26 @@ bool has_same_line(const ExplainedExample& one, const ExplainedExample& other) {
   return blames_command(one) && blames_command(other) && line_of(one) == line_of(other);
 }
 
-// Returns true if two bugs without a cause do the same harm to the same client at the same time.
-bool has_same_harm(const check::Finding& one, const check::Finding& other) {
-  const auto harm_of = [](const check::Finding& bug) {
-    return std::tuple(bug.check, bug.first_actor, bug.overlap.begin / check::kTransit,
-                      bug.needs_no_fault);
+// Returns true if the two findings show the same mistake.
+bool are_one_mistake(const ExplainedExample& one, const ExplainedExample& other) {
+  // A key that is a prefix of another comes from a run that did not show the command.
+  const auto are_same = [](const std::string& a, const std::string& b) {
+    return !a.empty() && !b.empty() &&
+           (check::begins_with_words(a, b) || check::begins_with_words(b, a));
   };
-  return one.is(check::Cause::none) && other.is(check::Cause::none) && one.needs_no_fault &&
-         harm_of(one) == harm_of(other);
+  return are_same(one.finding.key(), other.finding.key()) ||
+         are_same(one.first_bug, other.first_bug) || are_same(one.first_bug, other.finding.key()) ||
+         are_same(one.finding.key(), other.first_bug) || has_same_line(one, other);
 }
 
-// Returns true if `worse` is probably only another symptom of the bug of `better`.
-bool supersedes(const plan::Subject& subject, const SearchResult& result, const Example& better,
-                const Example& worse) {
-  const check::Finding &known = better.finding, &repeated = worse.finding;
-  if (!known.is_bug() || repeated.is_limit()) return false;
-
-  // `repeated` is a milder form of `known` if it has the same title, if the subject is an
-  // application (which already fails without the other runs' faults), or if it blames a clock jump
-  // for a check that the bug breaks anyway.
+// Returns true if `repeated` is a weakness that only repeats the bug `known`: it has the same
+// title, the subject is an application (which already fails without the other runs' faults), or it
+// blames a clock jump for a check that the bug breaks anyway.
+bool is_milder_form(const plan::Subject& subject, const check::Finding& known,
+                    const check::Finding& repeated) {
+  if (!known.is_bug() || repeated.label() != check::Label::weakness) return false;
   const bool is_of_clock = repeated.is(check::Excuse::wall_clock) && known.check == repeated.check;
-  const bool is_milder_form =
-      known.title() == repeated.title() || subject.scenario.application || is_of_clock;
-  if (!repeated.is_bug() && is_milder_form) return true;
-
-  if (subject.accepts(known) && !subject.accepts(repeated)) return false;
-  // A key that is a prefix of another names the same bug, from a run that did not show the command.
-  if (known.key() != repeated.key() && check::begins_with_words(known.key(), repeated.key())) {
-    return true;
-  }
-
-  // Harm without a known cause may come from a bug that fails the test anyway. Attribute it to a
-  // bug that ranks before it if the search stopped early, or else to any bug with a known cause if
-  // the run had no evidence about the Redis keys.
-  if (repeated.cause != check::Cause::none || subject.accepts(known)) return false;
-  if ((result.stopped_at_bug || result.is_replay) && repeated.is_bug()) {
-    return std::tuple(known.order(), known.check) < std::tuple(repeated.order(), repeated.check);
-  }
-  const bool needs_keys = repeated.check != check::Check::bounded_calls &&
-                          repeated.check != check::Check::library_crash;
-  return needs_keys && known.cause != check::Cause::none && worse.rank.lacks_keys;
+  return known.title() == repeated.title() || subject.scenario.application || is_of_clock;
 }
 
 }  // namespace
@@ -80,35 +61,46 @@ bool is_symptom(const plan::Subject& subject, const SearchResult& result, const 
     const check::Finding &race = example.finding, &named = other.second.finding;
     const bool is_named = race.is(check::Cause::race) && !named.is(check::Cause::race) &&
                           named.is_bug() && named.check == race.check && !subject.accepts(named);
-    return is_named || supersedes(subject, result, other.second, example);
+    return is_named || is_milder_form(subject, named, race);
   });
+}
+
+std::string first_bug_of(const model::Scenario& scenario, const report::ViolationRun& run) {
+  std::vector<check::Finding> bugs = engine::diagnose_all(scenario, run.history, run.check_result);
+  std::erase_if(bugs, std::not_fn(&check::Finding::is_bug));
+  const auto began = [&](const check::Finding& bug) {
+    const history::Nanos at =
+        bug.event == check::kNoEvent ? bug.harmed_at() : run.history.events[bug.event].at;
+    return std::tuple(at, bug.order());
+  };
+  return bugs.empty() ? "" : std::ranges::min_element(bugs, {}, began)->key();
 }
 
 std::vector<ExplainedExample> merge_duplicates(const plan::Subject& subject,
                                                std::vector<ExplainedExample> findings) {
-  // Shrinking can change an example's key. Of equal keys, keep the most severe and the smallest.
-  std::ranges::sort(findings, {}, [&](const Example& example) {
+  // The first of a group stands for it. Prefer one with a cause, then one that does not follow from
+  // another bug, then one that names its command, and then the most severe and the smallest.
+  std::ranges::sort(findings, {}, [&](const ExplainedExample& example) {
     const check::Finding& finding = example.finding;
-    return std::tuple(finding.order(), finding.key(), subject.accepts(finding),
-                      finding.severity_rank(), example.trial.size(), example.trial);
+    const bool follows = finding.is_bug() && example.first_bug != finding.key();
+    return std::tuple(finding.label(), finding.cause == check::Cause::none, follows,
+                      finding.order(), finding.origin.find(' ') == std::string::npos, finding.key(),
+                      subject.accepts(finding), finding.severity_rank(), example.trial.size(),
+                      example.trial);
   });
 
   std::vector<ExplainedExample> distinct;
-  std::set<std::string> keys;
   for (const ExplainedExample& next : findings) {
-    if (!keys.insert(next.finding.key()).second) continue;
     const auto first = std::ranges::find_if(distinct, [&](const ExplainedExample& earlier) {
-      // Do not merge an unaccepted bug into an accepted finding. The test would pass, although the
-      // search may have stopped at that bug.
+      // A bug whose id is not accepted must still fail the test.
       const bool would_hide = next.finding.is_bug() && subject.accepts(earlier.finding) &&
                               !subject.accepts(next.finding);
-      return !would_hide &&
-             (has_same_line(next, earlier) || has_same_harm(next.finding, earlier.finding));
+      return !would_hide && are_one_mistake(next, earlier);
     });
     if (first == distinct.end()) {
       distinct.push_back(next);
     } else {
-      first->same_line.push_back(next.finding);
+      first->symptoms.push_back(next.widest());
     }
   }
   return distinct;

@@ -16,18 +16,19 @@ struct ExplainedExample : Example {
   bool has_extra_copy = false;  // See model::Load.
   std::vector<model::FaultSpec> faults = {};
   std::string harm = {};         // What the cause did to the user, such as "two holders".
-  std::string if_intended = {};  // See fitting_shape().
+  std::string if_intended = {};  // See fitting_setting().
   std::vector<report::TestedFix> fixes = {};
-  std::vector<check::Finding> same_line = {};  // Other findings that blame the same line.
-  std::string text = {};                       // A scenario file with the violation.
-  report::ViolationRun run = {};               // The history and its check result.
+  std::vector<check::Finding> symptoms = {};  // Other findings of the same mistake.
+  std::string first_bug = {};                 // For a bug, see first_bug_of().
+  std::string text = {};                      // A scenario file with the violation.
+  report::ViolationRun run = {};              // The history and its check result.
 
   // The caller of make_findings() sets the fields below.
   std::string live = {};      // The result on real Redis.
   std::string accepted = {};  // Why the lock file accepts the finding, if it does.
   bool fails = false;         // The finding makes the command fail.
 
-  // Returns the entries that "accept" needs for this finding and the bugs in `same_line`.
+  // Returns the entries that "accept" needs for this finding and the bugs in `symptoms`.
   std::vector<std::string> ids() const;
 
   check::LabelledCause labelled() const {

@@ -151,7 +151,8 @@ bool if_time_remains(const std::function<void()>& work) {
 }
 
 // Records and explains the run of a shrunk finding.
-void explain_finding(const plan::Subject& subject, ExplainedExample& example) {
+void explain_finding(const plan::Subject& subject, const SearchOptions& options,
+                     ExplainedExample& example) {
   const auto found = subject.parse(example.trial);
   HOLDFAST_CHECK(found.has_value());
   example.run = replay::record_violation(*found, example.seed, "");
@@ -173,7 +174,9 @@ void explain_finding(const plan::Subject& subject, ExplainedExample& example) {
   replay::explain_violation(example.finding, example.run);
   example.is_explained = true;
   replay::locate_source(*found, example.run);
-  if (example.finding.is_bug()) example.if_intended = fitting_shape(*found, example);
+  if (!example.finding.is_bug() || found->application) return;
+  example.first_bug = first_bug_of(*found, example.run);
+  example.if_intended = fitting_setting(subject, *found, example, options);
 }
 
 void shrink_and_explain(const plan::Subject& subject, const SearchResult& result,
@@ -186,7 +189,7 @@ void shrink_and_explain(const plan::Subject& subject, const SearchResult& result
   });
 
   options.on_progress("explaining " + example.finding.key());
-  if_time_remains([&] { explain_finding(subject, example); });
+  if_time_remains([&] { explain_finding(subject, options, example); });
 }
 
 // Returns the "finding" object of a saved scenario: the lock file, its overrides and the cause.

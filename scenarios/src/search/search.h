@@ -92,13 +92,14 @@ struct Example {
   check::Check worst_harm = finding.check;
   bool needs_no_fault = finding.needs_no_fault;
 
-  // Returns the Finding::id() that an "accept" entry needs in order to cover all those runs.
-  std::string id() const {
-    check::Finding widest = finding;
-    widest.check = finding.is_bug() ? worst_harm : finding.check;
-    widest.needs_no_fault |= needs_no_fault;
-    return widest.id();
+  // Returns the finding whose id an "accept" entry needs in order to cover all those runs.
+  check::Finding widest() const {
+    check::Finding wide = finding;
+    wide.check = finding.is_bug() ? worst_harm : finding.check;
+    wide.needs_no_fault |= needs_no_fault;
+    return wide;
   }
+  std::string id() const { return widest().id(); }
 };
 
 // What became of a planned trial.

@@ -241,7 +241,7 @@ std::string render_findings_json(const std::vector<TestResult>& results) {
         entry["stack"].push_back(report::valid_utf8(frame.text()));
       }
       entry["also"] = Json::array();
-      for (const auto& other : example.same_line) entry["also"].push_back(describe(other));
+      for (const auto& other : example.symptoms) entry["also"].push_back(describe(other));
       findings.push_back(std::move(entry));
     }
     searches.push_back({{"name", report::valid_utf8(one.name)},

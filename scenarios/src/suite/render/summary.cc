@@ -223,13 +223,16 @@ std::string render_finding(const ExplainedExample& example) {
   std::string text =
       fmt::format("\n{}: {}\n", kTitles[static_cast<std::size_t>(cause.label)], heading(example));
   text += row("result", example.run.explanation.summary.headline) + row("reason", cause.reason);
-  std::vector<std::string> others(example.same_line.size());
-  std::ranges::transform(example.same_line, others.begin(), &check::Finding::title);
+  std::vector<std::string> others(example.symptoms.size());
+  std::ranges::transform(example.symptoms, others.begin(), &check::Finding::title);
   std::erase(others, example.finding.title());
+  others.erase(std::ranges::unique(others).begin(), others.end());
   if (!others.empty()) {
-    text += row("", "The same command also shows " + report::listed(others) + ".");
+    text += row(
+        "", "Runs that first go wrong in the same way also show " + report::listed(others) + ".");
   }
-  if (example.finding.is(check::Cause::none) && example.is_explained && example.finding.is_bug()) {
+  if (example.finding.is(check::Cause::none) && example.is_explained && example.finding.is_bug() &&
+      example.finding.check != check::Check::library_crash) {
     text += row("", "No cause is proven. Compare the run with the lock's code.");
   }
 
@@ -250,7 +253,7 @@ std::string render_finding(const ExplainedExample& example) {
 }
 
 std::string render_worse_finding(const ExplainedExample& example) {
-  return "\nThe same mistake, in a worse run: " + heading(example) + "\n" +
+  return "\nThe same mistake, with a further id: " + heading(example) + "\n" +
          row("result", example.run.explanation.summary.headline) + replay_rows(example);
 }
 
