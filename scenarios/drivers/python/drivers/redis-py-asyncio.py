@@ -41,13 +41,9 @@ async def connect(config):
         if not await lock.acquire(blocking_timeout=request.wait):
             return None
 
-        # The token is in a thread-local, so these must run in the thread of the event loop.
-        async def release():
-            return await lock.release()
+        def extend(ttl):
+            return lock.extend(ttl, replace_ttl=True)
 
-        async def extend(ttl):
-            return await lock.extend(ttl, replace_ttl=True)
-
-        return Lease(release=release, token=lock.local.token, held=lock.owned, extend=extend)
+        return Lease(release=lock.release, token=lock.local.token, held=lock.owned, extend=extend)
 
     return acquire

@@ -45,7 +45,8 @@ class Caller:
     application, one `async with` block has both the acquire and the release.
     """
 
-    def __init__(self, context=None):
+    def __init__(self, context=None, is_async=False):
+        self.is_async = is_async  # Whether plain functions run in the task, too.
         self.context = contextvars.copy_context() if context is None else context
         self._task = self._calls = None  # Both are created by the first awaitable.
         self.on_cancelled = lambda: None  # Called if the task is cancelled between two calls.

@@ -28,14 +28,27 @@ def is_driver_failure(error):
     return innermost.f_globals.get("__name__") == "__driver__"
 
 
-def _invoke(caller, name, function, *arguments):
+def _call(name, function, *arguments):
     try:
-        result = caller.context.run(function, *arguments)
+        return function(*arguments)
     except TypeError as error:
         if error.__traceback__.tb_next is None:
             raise DriverError(f"cannot call the driver's {name} function: {error}") from None
         raise
-    return caller.wait_for(result) if isinstance(result, Awaitable) else result
+
+
+async def _call_in_task(name, function, *arguments):
+    result = _call(name, function, *arguments)
+    return await result if isinstance(result, Awaitable) else result
+
+
+def _invoke(caller, name, function, *arguments):
+    call = _call_in_task if caller.is_async else _call
+    result = caller.context.run(call, name, function, *arguments)
+    if not isinstance(result, Awaitable):
+        return result
+    caller.is_async |= name in ("connect", "campaign")  # These return further functions.
+    return caller.wait_for(result)
 
 
 def _takes_one_argument(function):
@@ -178,10 +191,12 @@ class Session:
                 raise DriverError("connect() must return a Store")
         elif self._description.election:
             # The election calls the driver during a call, which has entered the caller's context.
-            invoke = functools.partial(_invoke, Caller(caller.context.copy()))
+            invoke = functools.partial(_invoke, Caller(caller.context.copy(), caller.is_async))
             self._client = Election(self._client, invoke).acquire
         elif not _takes_one_argument(self._client):
             raise DriverError("connect() must return the acquire function, which takes a Request")
+        elif caller.is_async:
+            self._client = functools.partial(_call_in_task, "acquire", self._client)
         return self._client
 
     def _read(self, caller, call):
@@ -207,7 +222,8 @@ class Session:
         )
         acquire = functools.partial(caller.context.run, self._connect(caller))
         lease = self._inbox.run_interruptible(call["id"], acquire, request)
-        if isinstance(lease, Awaitable):
+        caller.is_async = isinstance(lease, Awaitable)
+        if caller.is_async:
             lease = caller.wait_for(lease, functools.partial(self._inbox.on_cancel, call["id"]))
         if not lease:
             return {"ok": False}
