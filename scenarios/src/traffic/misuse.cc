@@ -318,16 +318,13 @@ std::optional<Misuse> closest_pair(const Traffic& traffic, const std::set<std::s
   return best;
 }
 
-// Returns the last calls up to the time `at` that have changed one of these tables or keys, or any
-// if `names` is empty.
+// Returns the last calls up to the time `at` that have changed one of these keys.
 std::vector<const Call*> last_writes(const Traffic& traffic, const std::set<std::string>& names,
                                      Nanos at) {
   constexpr std::size_t kMostWrites = 6;  // Each costs a replay, for its source line.
   std::vector<const Call*> writes;
   for (const Call& call : traffic.calls) {
-    const auto is_named = [&](const std::string& name) {
-      return names.empty() || names.contains(name);
-    };
+    const auto is_named = [&](const std::string& name) { return names.contains(name); };
     if (call.sent > at || std::ranges::none_of(changed_by(call), is_named)) continue;
     if (writes.size() == kMostWrites) writes.erase(writes.begin());
     writes.push_back(&call);
@@ -345,6 +342,21 @@ std::set<std::string> words_before(const Call& job) {
     return --calls_left == 0;
   });
   return words;
+}
+
+// Returns the words, such as keys, with which both workers took a repeated job. Omits those with
+// which any other job had been taken, such as the name of the queue.
+std::set<std::string> words_of_job(const Traffic& traffic, const Call& first, const Call& second) {
+  std::set<std::string> shared = words_before(first);
+  const std::set<std::string> others = words_before(second);
+  std::erase_if(shared, [&](const std::string& word) { return !others.contains(word); });
+
+  for (const Call& call : traffic.calls) {
+    const bool is_job = call.kind == Call::Kind::line && !call.result.empty();
+    if (!is_job || call.result == first.result || call.sent > second.sent) continue;
+    for (const std::string& word : words_before(call)) shared.erase(word);
+  }
+  return shared;
 }
 
 // Returns true if only HTTP requests have changed data, and each was over before the next began.
@@ -436,21 +448,15 @@ std::optional<Misuse> find_collision(const Traffic& traffic) {
 
   if (found && found->parts.back().write->kind == Call::Kind::line) {
     const Call &first = *found->parts.front().write, &second = *found->parts.back().write;
-    std::set<std::string> shared = words_before(first);
-    const std::set<std::string> others = words_before(second);
-    std::erase_if(shared, [&](const std::string& word) { return !others.contains(word); });
-    found->writes = last_writes(traffic, shared, second.sent);
+    found->writes = last_writes(traffic, words_of_job(traffic, first, second), second.sent);
     return found;
   }
 
-  const std::vector<const Call*> writes = last_writes(traffic, checked, kNever);
-  if (writes.empty() || (found && checked.empty())) return found;
-  if (checked.empty()) return Misuse{.writes = writes};
+  if (checked.empty()) return found;
   const std::string detail = fmt::format(
       "The check reads {}.", report::listed(std::vector(checked.begin(), checked.end())));
-  if (is_sequential(traffic)) return Misuse{Pattern::sequential, writes.back(), detail, {}, writes};
-  return Misuse{
-      .detail = detail, .parts = found ? found->parts : std::vector<Work>(), .writes = writes};
+  if (is_sequential(traffic)) return Misuse{.pattern = Pattern::sequential, .detail = detail};
+  return Misuse{.detail = detail, .parts = found ? found->parts : std::vector<Work>()};
 }
 
 std::vector<const Call*> calls_of(const Misuse& misuse) {

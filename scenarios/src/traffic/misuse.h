@@ -24,10 +24,10 @@ struct Work {
 
 struct Misuse {
   history::Pattern pattern = history::Pattern::none;
-  const Call* culprit = nullptr;         // Null without a pattern.
+  const Call* culprit = nullptr;         // Null if no call is known to be at fault.
   std::string detail = {};               // A sentence with the key and the table.
   std::vector<Work> parts = {};          // Of the requests that are involved.
-  std::vector<const Call*> writes = {};  // Without a pattern: the last writes before the harm.
+  std::vector<const Call*> writes = {};  // Of a repeated job: the last writes to its own keys.
   bool has_lost_update = false;  // Of a lead: two requests gave a counter the same new value.
 };
 
@@ -43,8 +43,7 @@ std::set<std::string> changed_by(const Call& call);
 std::vector<Misuse> find_leads(const Traffic& traffic, bool had_faults);
 
 // Returns the two requests that best explain wrong data or a repeated job. They have a pattern only
-// if both worked on the same state. Otherwise the result has the writes on which the check or the
-// job depends.
+// if both worked on the same state. If no two are known to have collided, the result has no calls.
 std::optional<Misuse> find_collision(const Traffic& traffic);
 
 // Returns the calls of the misuse's requests that a reader needs, in the order of sending.

@@ -179,7 +179,11 @@ Request& ProcessTap::owner(const Link& link, int thread, const std::vector<std::
     const auto known = tokens_.find(token);
     if (known != tokens_.end() && known->second->is_open) return *known->second;
   }
-  if (cause_ != nullptr) return doubted(*cause_);
+
+  // A request that has its own thread may go on after its response, as to close its connection.
+  const bool cleans_up =
+      cause_ != nullptr && !cause_->is_open && cause_->thread == thread && !has_event_loop_;
+  if (cause_ != nullptr) return cleans_up ? *cause_ : doubted(*cause_);
 
   // No input began this step, so a timer did. Pick the likeliest request that awaits no reply.
   const auto likelihood = [&](const Request* one) {

@@ -37,10 +37,19 @@ def test_job_that_the_next_holder_repeats():
     assert "early-unlock" in result.bugs
 
 
-def test_failed_check_without_a_gap_gets_no_remedy():
+def test_repeated_job_shows_no_write_of_another_job():
+    def worker(job, start):
+        return shell(f"redis-cli LPUSH log {job}; redis-cli INCR tries:{job}; echo job {job}", start=start)
+
+    result = run_app(1, {"A": worker(1, "0s"), "B": worker(2, "1s"), "C": worker(1, "2s")}, {"job": r"job (\d)"})
+    assert {step["client"] for step in result.scenarios[0]["violations"][0]["requests"]} == {"A", "C"}
+
+
+def test_failed_check_without_a_gap_gets_no_remedy_and_shows_no_request():
     script = "redis-cli GET n; redis-cli SET n 1; redis-cli DEL n; echo job"
     result = run_app(1, {"A": shell(script), "B": shell(script, start="1s")}, {"job": "job", "check": ["echo", "0"]})
-    assert re.search(r"bug \(race\).* A SET n 1.* B SET n 1", result.text)
+    assert "race" in result.bugs
+    assert "requests" not in result.scenarios[0]["violations"][0]
     assert_golden("no_proven_remedy", result.paragraph("remedy:"))
 
 

@@ -49,7 +49,37 @@ def test_wrong_data_without_an_overlap_is_no_race():
             return 200, "" """, CONNECT + "; database.autocommit = True", requests=[{**BUY, "send": "POST /hold"}, BUY])
     result = run_sql(1, "create table tickets (seat int)", {"A": seats}, "select count(*) <= 1 from tickets", until="1s")
     assert "logic-error" in result.bugs
-    assert re.search(r"not a race.*( A #\d+ insert into tickets values \(1\).*){2}", result.text)
+    assert "requests" not in result.scenarios[0]["violations"][0]
+
+
+@pytest.mark.parametrize("clean_up", ["database.close()", "sql.execute('reset all'); database.close()"])
+@pytest.mark.parametrize("ending, bugs", [("store.delete(key); time.sleep(1); database.commit()", {"commit-after-unlock"}),
+                                          ("time.sleep(1); database.commit(); store.delete(key)", set())])
+def test_clean_up_after_a_response_leaves_other_threads_their_requests(clean_up, ending, bugs):
+    """Django closes a request's connection in this way. Only order 3 is slow enough to be paid twice."""
+    shop = python(textwrap.dedent(f"""
+            import http.server, psycopg2, redis, time; store = redis.Redis()
+            class Handler(http.server.BaseHTTPRequestHandler):
+                def do_POST(self):
+                    database, n = psycopg2.connect(''), int(self.path[1:])
+                    sql, key = database.cursor(), f"lock:{{n}}"
+                    if n == 3 and store.set(key, 1, nx=True, ex=60):
+                        sql.execute("select count(*) from payments where n = 3")
+                        if sql.fetchone() == (0,):
+                            sql.execute("insert into payments values (3)")
+                        {ending}
+                    elif n != 3:
+                        sql.execute("insert into payments values (%s)", [n])
+                        database.commit()
+                    self.wfile.write(b"HTTP/1.0 200 OK\\r\\n\\r\\n")
+                    {clean_up}
+            http.server.ThreadingHTTPServer(("", 8000), Handler).serve_forever()"""),
+                  count=2, requests={**BUY, "send": "POST /$N"})
+    result = run_sql(len(bugs), "create table payments (n int)", {"shop": shop},
+                     "select count(*) = 1 from payments where n = 3", until="1s")
+    assert result.bugs == bugs
+    for run in result.scenarios[0]["violations"]:
+        assert {step["request"] for step in run["requests"]} == {3}
 
 
 def test_requests_that_an_event_loop_reads_together_stay_apart():
