@@ -10,6 +10,7 @@
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/plan/draw.h"
 #include "scenarios/src/plan/site_trials.h"
+#include "scenarios/src/traffic/counter_locks.h"
 #include "scenarios/src/traffic/exercise.h"
 #include "scenarios/src/traffic/misuse.h"
 #include "scenarios/src/util/memo.h"
@@ -124,6 +125,31 @@ void add_crash(const Subject& subject, const Site& site, bool has_requests,
     trial.workload.until_ms += to_ms(2 * *site.missing_ttl);
   }
   plan.push_back({site.name, site.command, "crash", trial});
+}
+
+// Crashes a copy during its job, after each command that may take a counter or a flag as its lock.
+// If that stops the work, adds a trial that is long enough to show whether the copies recover.
+void add_crash_during_job(const Subject& subject, const FaultFilter& filter, const Probe& calm,
+                          std::vector<PlannedTrial>& plan) {
+  constexpr std::size_t kMostProbes = 4;  // Enough for both commands of two locks.
+  const auto acquires = possible_counter_acquires(calm.run.traffic());
+  for (const traffic::Call* const call : acquires | std::views::take(kMostProbes)) {
+    const model::ClientSpec& copy = subject.scenario.clients[call->request->actor - 1U];
+    if (!copy.is(ProgramRole::copy) || calm.run.traffic().scripts.contains(copy.name)) continue;
+
+    const Trigger sent = at_hit(copy.name.c_str(), Failpoint::command_sent, call->hit);
+    Trial trial{*subject.workload,
+                {on_process(model::Crash{.restart_after = kDowntime}, copy.name, sent)}};
+    const auto goes_on = [restart = Duration(call->sent) + kDowntime](const Probe& one) {
+      return traffic::works_after({one.history(), one.run.traffic()}, restart.count());
+    };
+    if (!filter.allows_all(trial.faults) || !goes_on(calm)) continue;
+    const auto crashed = probe(subject.scenario_of(trial));
+    if (!crashed || goes_on(*crashed)) continue;
+
+    trial.workload.until_ms += to_ms(Duration(traffic::kLastingOutage));
+    plan.push_back({"", "", "crash during a job", trial});
+  }
 }
 
 // Returns the scenario without `scripts`, the clients that only drive the application. Faults must
@@ -410,6 +436,7 @@ std::vector<PlannedTrial> application_trials(const Subject& subject, const Fault
   for (const Site& site : sites) {
     if (site.missing_ttl) add_crash(subject, site, has_requests, plan);
   }
+  add_crash_during_job(subject, filter, *seen, plan);
 
   // A search that includes weaknesses starts with the trials of a search for bugs only, so that it
   // finds at least the same bugs.

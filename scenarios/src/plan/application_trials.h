@@ -16,7 +16,7 @@ bool omits_weaknesses(const Subject& subject, const FaultFilter& filter);
 // Returns the planned trials, in this order: those that widen the gaps seen in a run without
 // faults; crashes while a key lacks its TTL; ordinary conditions such as latency; a third copy of
 // the program; faults at each command and printed line; and faults of the servers and services.
-// Simulates one run to plan them. Throws external::Failure if that run has tested nothing.
+// Simulates a few runs to plan them. Throws external::Failure if the first has tested nothing.
 std::vector<PlannedTrial> application_trials(const Subject& subject, const FaultFilter& filter);
 
 // Returns a trial with an ordinary network delay of random length. Unless the search omits

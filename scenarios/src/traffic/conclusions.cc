@@ -7,19 +7,13 @@
 
 #include "reports/text/plain_text.h"
 #include "scenarios/src/traffic/calls.h"
+#include "scenarios/src/traffic/counter_locks.h"
 
 namespace holdfast::traffic {
 namespace {
 
 using history::Event;
 using history::Kind;
-
-bool is_job(const Event& event) { return event.is(Kind::job_started, Kind::section_printed); }
-
-bool works_after(const TappedRun& run, Nanos at) {
-  return std::ranges::any_of(run.history.events,
-                             [&](const Event& event) { return is_job(event) && event.at > at; });
-}
 
 // Returns true if the key has no TTL, because the process that wrote it crashed before its next
 // job. Other keys that never get a TTL are data.
@@ -151,7 +145,9 @@ std::vector<Conclusion> conclude(const model::Scenario& scenario, const TappedRu
     if (found) all.push_back(*found);
     if (found && found->kind == Kind::work_stopped) return all;
   }
-  if (const auto stall = find_stall(scenario, run, calm)) {
+  if (const auto stuck = find_stuck_counter(run, calm)) {
+    all.push_back({Kind::work_stopped, *stuck});
+  } else if (const auto stall = find_stall(scenario, run, calm)) {
     all.push_back({Kind::work_stopped, *stall});
   }
   return all;

@@ -7,6 +7,7 @@
 #include "reports/history/history.h"
 #include "scenarios/src/model/model.h"
 #include "scenarios/src/traffic/misuse.h"
+#include "scenarios/src/traffic/tapped_run.h"
 
 namespace holdfast::traffic {
 
@@ -14,11 +15,6 @@ namespace holdfast::traffic {
 struct Conclusion {
   history::Kind kind;
   Misuse misuse;
-};
-
-struct TappedRun {
-  const history::History& history;
-  const Traffic& traffic;
 };
 
 // Returns the suspicious uses of a lock (see find_leads()), the colliding requests if the run had
