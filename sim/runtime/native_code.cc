@@ -48,10 +48,11 @@ std::vector<Word> unwind(const Modules& modules, pid_t tid) {
     constexpr std::size_t kMostFrames = 256;  // Only ends the walk of a corrupt stack.
     auto& found = *static_cast<std::vector<Word>*>(list);
     Dwarf_Addr behind = 0;
-    if (found.size() == kMostFrames || !dwfl_frame_pc(frame, &behind, nullptr)) {
+    bool is_interrupted = false;  // After a signal, the address is that of the instruction itself.
+    if (found.size() == kMostFrames || !dwfl_frame_pc(frame, &behind, &is_interrupted)) {
       return DWARF_CB_ABORT;
     }
-    found.push_back(behind - 1);
+    found.push_back(is_interrupted && !found.empty() ? behind : behind - 1);
     return DWARF_CB_OK;
   };
   std::vector<Word> addresses;

@@ -8,7 +8,8 @@
 
 namespace holdfast::plan {
 
-// Throws external::Failure with the driver's output if an acquire, release or extend throws.
+// Throws external::Failure with the driver's output if an acquire, release or extend throws,
+// unless the error is known to come from the lock. The search then reports it as a bug.
 void require_working_calls(const model::Scenario& scenario);
 
 // Returns a sentence for each setting of the lock file that the lock's commands contradict, such as

@@ -4,8 +4,6 @@
 #include <re2/re2.h>
 
 #include <algorithm>
-#include <boost/algorithm/string/replace.hpp>
-#include <filesystem>
 #include <iterator>
 #include <set>
 #include <sstream>
@@ -14,8 +12,6 @@
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/model/files/checkout.h"
-#include "scenarios/src/model/files/trust.h"
 #include "scenarios/src/replay/stack_frames.h"
 #include "scenarios/src/traffic/conclusions.h"
 #include "scenarios/src/traffic/secrets.h"
@@ -25,34 +21,18 @@
 namespace holdfast::replay {
 namespace {
 
-namespace fs = std::filesystem;
 using report::Frame;
-
-// Returns true if the frame is in the application's own code. This needs more than is_users(),
-// because a program's stacks also include the standard library and launch scripts.
-bool is_in_project(const Frame& frame, const model::DriverSpec& program) {
-  return is_users(frame) && fs::path(frame.file).has_extension() &&
-         (model::is_below(frame.file, program.folder) ||
-          model::is_below(frame.file, model::checkout_root()));
-}
 
 // Parses the stack dumps that Java, Go and Holdfast's hooks for Python and Node.js print. Among the
 // callers of the user's innermost frame, keeps only the user's own frames.
 std::multiset<Frames> read_stacks(const std::string& printed, const model::DriverSpec& program) {
-  static const RE2 start(R"(^("|goroutine |Stack))"), of_hook(R"re(^  File "(.*)", line (\d+))re");
-  static const RE2 of_go(R"(^\t(\S+\.go):(\d+))");
-  static const RE2 of_java(R"(^\tat ((?:\w+\.)*)[\w$]+\.[^.(]+\((?:.*/)?(.*):(\d+)\))");
+  static const RE2 start(R"(^("|goroutine |Stack))");
   std::vector<Frames> stacks(1);
   std::istringstream lines(printed);
-  for (std::string line, package; std::getline(lines, line);) {
+  for (std::string line; std::getline(lines, line);) {
     if (RE2::PartialMatch(line, start)) stacks.emplace_back();
-    Frame frame;
-    if (RE2::PartialMatch(line, of_java, &package, &frame.file, &frame.line)) {
-      frame.file =
-          with_source_root(boost::replace_all_copy(package, ".", "/") + frame.file, program);
-    } else if (!RE2::PartialMatch(line, of_hook, &frame.file, &frame.line)) {
-      RE2::PartialMatch(line, of_go, &frame.file, &frame.line);
-    }
+    Frame frame = read_frame(line, program).value_or(Frame());
+    frame.function.clear();  // A step has no room for it.
     if (frame.line == 0 || (!stacks.back().empty() && stacks.back().back() == frame)) continue;
     const bool is_caller = !stacks.back().empty() && is_in_project(stacks.back().back(), program);
     if (!is_caller || is_in_project(frame, program)) stacks.back().push_back(frame);

@@ -4,7 +4,6 @@
 #include <re2/re2.h>
 
 #include <algorithm>
-#include <array>
 #include <boost/algorithm/string/predicate.hpp>
 #include <filesystem>
 #include <iterator>
@@ -20,6 +19,7 @@
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/replay/collision.h"
+#include "scenarios/src/replay/error_location.h"
 #include "scenarios/src/replay/stack_frames.h"
 #include "scenarios/src/replay/stuck_lock.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
@@ -29,42 +29,6 @@ namespace {
 
 using external::Stack;
 using report::Frame;
-
-// The Redis clients, and what they are built on.
-constexpr auto kClientPackages = std::to_array<std::string_view>({"/redis/",
-                                                                  "/valkey/",
-                                                                  "/aioredis/",
-                                                                  "/coredis/",
-                                                                  "/ioredis/",
-                                                                  "/iovalkey/",
-                                                                  "/@redis/",
-                                                                  "/standard-as-callback/",
-                                                                  "/go-redis/",
-                                                                  "/redigo@",
-                                                                  "/rueidis@",
-                                                                  "/valkey-go@",
-                                                                  "/lettuce/",
-                                                                  "/redisson/",
-                                                                  "/netty/",
-                                                                  "/reactor/",
-                                                                  "/predis/",
-                                                                  "/Predis/",
-                                                                  "/Illuminate/Redis/Connections/",
-                                                                  "/hiredis/",
-                                                                  "/hiredis-src/",
-                                                                  "/redis++/"});
-
-// Returns true if the frame is in a Redis client library. A lock that ships with a client, such as
-// redis/lock.py or RedissonLock.java, does not count. Native code without line numbers, such as
-// libhiredis.so, does.
-bool is_in_client(const Frame& frame) {
-  if (frame.line == 0) return true;
-  const std::string path = "/" + short_path(frame.file);
-  return std::ranges::any_of(kClientPackages, [&](std::string_view package) {
-    const std::size_t at = path.rfind(package);
-    return at != path.npos && !boost::icontains(path.substr(at), "lock");
-  });
-}
 
 // Returns true for a function that sends any script, such as Symfony's RedisStore::evaluate.
 bool is_script_wrapper(const Frame& frame) {
@@ -242,7 +206,10 @@ void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
     return;
   }
 
-  run.location = locate_command(scenario, run, run.explanation.command);
+  run.location = locate_error(scenario, run);
+  if (run.location.stack.empty()) {
+    run.location = locate_command(scenario, run, run.explanation.command);
+  }
   const check::Finding& finding = run.explanation.finding;
   if (run.location.stack.empty() && finding.is_bug())
     run.location = locate_harmed_call(scenario, run);

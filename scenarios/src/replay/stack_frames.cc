@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/algorithm/string/predicate.hpp>
 #include <boost/algorithm/string/replace.hpp>
 #include <filesystem>
 #include <fstream>
@@ -25,6 +26,30 @@ constexpr auto kPackageFolders = std::to_array<std::string_view>(
     {"/site-packages/", "/dist-packages/", "/python/packages/", "/node_modules/", "/pkg/mod/",
      "/vendor/", "/share/php/", "/include/sw/", "/usr/include/", "/usr/local/include/", "/_deps/",
      "/vcpkg_installed/", "/.conan2/"});
+
+// The Redis clients, and what they are built on.
+constexpr auto kClientPackages = std::to_array<std::string_view>({"/redis/",
+                                                                  "/valkey/",
+                                                                  "/aioredis/",
+                                                                  "/coredis/",
+                                                                  "/ioredis/",
+                                                                  "/iovalkey/",
+                                                                  "/@redis/",
+                                                                  "/standard-as-callback/",
+                                                                  "/go-redis/",
+                                                                  "/redigo@",
+                                                                  "/rueidis@",
+                                                                  "/valkey-go@",
+                                                                  "/lettuce/",
+                                                                  "/redisson/",
+                                                                  "/netty/",
+                                                                  "/reactor/",
+                                                                  "/predis/",
+                                                                  "/Predis/",
+                                                                  "/Illuminate/Redis/Connections/",
+                                                                  "/hiredis/",
+                                                                  "/hiredis-src/",
+                                                                  "/redis++/"});
 
 // Returns the folders that may be Java modules of the driver's project, nearest first.
 std::vector<fs::path> module_folders(const fs::path& driver) {
@@ -89,6 +114,41 @@ bool is_users(const Frame& frame) {
   };
   return frame.file.starts_with('/') && std::ranges::none_of(kPackageFolders, is_installed) &&
          !model::is_below(frame.file, external::drivers_folder());
+}
+
+bool is_in_project(const Frame& frame, const model::DriverSpec& program) {
+  return is_users(frame) && fs::path(frame.file).has_extension() &&
+         (model::is_below(frame.file, program.folder) ||
+          model::is_below(frame.file, model::checkout_root()));
+}
+
+bool is_in_client(const Frame& frame) {
+  if (frame.line == 0) return true;
+  const std::string path = "/" + short_path(frame.file);
+  return std::ranges::any_of(kClientPackages, [&](std::string_view package) {
+    const std::size_t at = path.rfind(package);
+    return at != path.npos && !boost::icontains(path.substr(at), "lock");
+  });
+}
+
+std::optional<Frame> read_frame(const std::string& line, const model::DriverSpec& driver) {
+  static const RE2 of_python(R"re(^  File "(.*)", line (\d+)(?:, in (.*))?)re");
+  static const RE2 of_go(R"(^\t(\S.*\.go):(\d+))");
+  static const RE2 of_java(R"(^\tat ((?:\w+\.)*)([\w$]+\.[^.(]+)\((?:.*/)?(.*):(\d+)\))");
+  static const RE2 of_node(
+      R"(^ +at (?:async )?(?:(?:Object\.)?(\S*).*? \()?(?:file://)?(/.*?):(\d+)(?::\d+)?\)?$)");
+  static const RE2 of_php(R"((?:^#\d+|^\S.* in) (/.*?\.php)(?:\(|:| on line )(\d+))");
+
+  Frame frame;
+  std::string package;
+  if (RE2::PartialMatch(line, of_java, &package, &frame.function, &frame.file, &frame.line)) {
+    frame.file = with_source_root(boost::replace_all_copy(package, ".", "/") + frame.file, driver);
+  } else if (!RE2::PartialMatch(line, of_python, &frame.file, &frame.line, &frame.function) &&
+             !RE2::PartialMatch(line, of_node, &frame.function, &frame.file, &frame.line) &&
+             !RE2::PartialMatch(line, of_php, &frame.file, &frame.line)) {
+    RE2::PartialMatch(line, of_go, &frame.file, &frame.line);
+  }
+  return frame.line == 0 ? std::nullopt : std::optional(frame);
 }
 
 std::string with_source_root(const std::string& file, const model::DriverSpec& driver) {

@@ -1,6 +1,7 @@
 // Maps the frames of a driver's or program's stack to the user's source files.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,19 @@ std::string short_path(const std::string& file);
 
 // Returns true if the frame is in the user's own code, and not in a package or a shipped driver.
 bool is_users(const report::Frame& frame);
+
+// Returns true if the frame is in the application's own code. This needs more than is_users(),
+// because a program's stacks also include the standard library and launch scripts.
+bool is_in_project(const report::Frame& frame, const model::DriverSpec& program);
+
+// Returns true if the frame is in a Redis client library. A lock that ships with a client, such as
+// redis/lock.py or RedissonLock.java, does not count. Native code without line numbers, such as
+// libhiredis.so, does.
+bool is_in_client(const report::Frame& frame);
+
+// Parses one line of a stack that Python, Node.js, Java, Go or PHP has printed. Returns nothing if
+// the line names no source line.
+std::optional<report::Frame> read_frame(const std::string& line, const model::DriverSpec& driver);
 
 // Java names a file only by its package. Returns the file in the user's project, or else `file`.
 std::string with_source_root(const std::string& file, const model::DriverSpec& driver);

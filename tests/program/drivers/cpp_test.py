@@ -124,9 +124,10 @@ def test_each_kind_of_failure_has_its_verdict(starter):
             if (flaw == "thread") std::jthread([] { throw std::runtime_error("uncaught"); });
             if (flaw == "null") *static_cast<volatile int*>(nullptr) = 0;
             const auto deadline""")
-    for flaw, status, text in (("throw", 3, "not UTF-8"), ("extend", 3, "its Lease has none"),
-                               ("thread", 1, "library-crash.*uncaught"), ("null", 1, "library-crash.*Segmentation")):
+    for flaw, status, text in (("throw", 3, "not UTF-8"), ("extend", 3, "its Lease has none")):
         assert re.search("(?s)" + text, starter.check("test", status, {"options": {"flaw": flaw}}).output)
+    for flaw, error in ("thread", "uncaught"), ("null", "Segmentation"):
+        starter.assert_library_crash(error, f'flaw == "{flaw}"', {"options": {"flaw": flaw}})
 
 
 def test_stop_is_requested_before_a_cancelled_holder_releases(starter):

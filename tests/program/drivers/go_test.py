@@ -41,3 +41,13 @@ def test_go_release_with_the_context_of_a_cancelled_holder_is_a_bug():
     starter.edit('Wait: "limited"', 'Wait: "limited", Cancel: true')
     starter.edit("context.WithoutCancel(ctx)", "ctx")
     assert "undisturbed-hold" in starter.check("test --faults cancel --fail-fast", 1).bugs
+
+
+@pytest.mark.parametrize("code, error, name", [
+    ('go func() { panic("the renewal has failed") }()', "the renewal has failed", "panic-the-renewal-has-failed"),
+    ("go func() { new(sync.Mutex).Unlock() }()", "unlock of unlocked mutex", "fatal-error-sync-unlock-of"),
+    ("close(chan int(nil))", "close of nil channel", "panic-close-of-nil-channel")])
+def test_panic_has_its_message_its_line_and_its_own_name(code, error, name):
+    starter = Starter("go")
+    starter.edit("\tlock.token = rand", f"\t{code}\n\tlock.token = rand")
+    assert starter.assert_library_crash(error, code) == f"library-crash-{name}"

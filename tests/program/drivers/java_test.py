@@ -26,7 +26,7 @@ def test_error_that_ends_a_java_thread_is_a_library_crash():
     starter = Starter("java")
     starter.edit("return request.retry(", "new Thread(() -> { throw new IllegalStateException(); }).start();\n"
                                           "return request.retry(")
-    starter.assert_library_crash("IllegalStateException")
+    starter.assert_library_crash("IllegalStateException", "new Thread(")
 
 
 def coordinates(artifact):

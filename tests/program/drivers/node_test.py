@@ -25,7 +25,13 @@ def test_commonjs():
 def test_type_error_in_a_timer_is_a_library_crash():
     starter = Starter("node")
     starter.edit("    return { release", "    setTimeout(() => lock.renew(), 50);\n    return { release")
-    starter.assert_library_crash("TypeError")
+    starter.assert_library_crash("TypeError", "lock.renew()")
+
+
+def test_release_that_always_throws_is_a_bug():
+    starter = Starter("node")
+    starter.edit("async unlock() {", 'async unlock() {\n    throw new Error("unfinished");')
+    starter.assert_call_throws("unfinished", "throw new")
 
 
 def test_typescript_module_with_a_callback_lock_and_a_watchdog():

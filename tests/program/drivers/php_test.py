@@ -23,6 +23,18 @@ def test_php():
     assert re.search(r"must return a Lease or null, not string\n\Z", starter.check("test", 3).output)
 
 
+def test_release_that_always_throws_is_a_bug():
+    starter = Starter("php")
+    starter.edit("return $this->redis->get(", "throw new Exception('unfinished');\n        return $this->redis->get(")
+    starter.assert_call_throws("unfinished", "throw new")
+
+
+def test_fatal_error_is_a_library_crash():
+    starter = Starter("php")
+    starter.edit("return $this->redis->get(", "trigger_error('gave up', E_USER_ERROR);\nreturn $this->redis->get(")
+    starter.assert_library_crash("gave up", "trigger_error(")
+
+
 def start_with(package, autoloader, tree):
     """The package is Debian's, so Composer only writes the autoloader."""
     autoload = {"psr-4": {"App\\": "src/"}, "files": [f"/usr/share/php/{autoloader}/autoload.php"]}

@@ -45,7 +45,7 @@ def test_line_of_a_watchdog_that_nobody_declared(starter):
 def test_error_that_ends_a_thread_is_a_library_crash(starter):
     starter.edit("\n        return Lease(",
                  "\n        threading.Timer(0.05, lambda: lock.renew()).start()\n        return Lease(")
-    starter.assert_library_crash("AttributeError")
+    starter.assert_library_crash("AttributeError", "lock.renew()")
 
 
 def test_watchdog_that_is_not_seen_is_a_bug(starter):
@@ -177,6 +177,24 @@ def test_exception_of_the_lock_fails_its_call_with_a_traceback(starter):
     clients = {"A": [{"acquire": "job"}, {"work": "2s"}, {"release": "job"}]}
     result = starter.check("run --seeds 1 --trace", 0, clients=clients)
     assert re.search(r'(?s)A: Traceback.*in unlock.*A: AttributeError', result.output)
+
+
+@pytest.mark.parametrize("old, new, error", [
+    ("self.client.delete(self.key)", "self.client.hdel(self.key, 'owner')", "WRONGTYPE"),
+    ("self.client.get(self.key)", "{}[self.key]", "KeyError"),
+    ("px=round(ttl * 1000))", "px=round(ttl * 1000)) and 1 / 0", "ZeroDivisionError")])
+def test_call_that_always_throws_in_the_lock_is_a_bug(starter, old, new, error):
+    starter.edit(old, new)
+    starter.assert_call_throws(error, new)
+
+
+@pytest.mark.parametrize("old, new", [
+    ("release=lock.unlock", "release=lambda: client.hdel(request.key, 'owner')"),
+    ("try_lock(request.ttl)", "try_lock(0)"),
+    ("MyLock(client, key)", "MyLock(None, key)")])
+def test_call_that_always_throws_because_of_the_driver_is_no_bug(starter, old, new):
+    starter.edit(old, new)
+    assert "fails without any fault" in starter.check("test", 3).text
 
 
 def test_constant_ttl_is_named_and_a_wrong_unit_is_a_bug(starter):

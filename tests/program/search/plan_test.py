@@ -54,10 +54,15 @@ def test_pass_lists_what_was_not_checked():
     assert not re.search(r"Declare the driver's wait|held\(\) If|second key", declared.text)
 
 
-@pytest.mark.parametrize("mistake", ["acquire-throws", "extend-throws"])
-def test_call_that_throws_without_a_fault_stops_the_search(mistake):
-    result = search(driver("one_mistake", mistake=mistake), status=3)
-    assert re.search(f"its {mistake.replace('-', ' ')}: .*Traceback.*one_mistake.py", result.text)
+def test_driver_that_throws_without_a_fault_stops_the_search():
+    result = search(driver("one_mistake", mistake="acquire-throws"), status=3)
+    assert re.search("its acquire throws: .*Traceback.*one_mistake.py", result.text)
+
+
+def test_lock_that_throws_without_a_fault_has_a_bug():
+    result = search(driver("one_mistake", mistake="extend-throws"), status=1)
+    assert result.bugs == {"undisturbed-hold"}
+    assert re.search(r"no such script.* line \S*one_mistake.py:\d+ in extend \| raise ValueError", result.text)
 
 
 def test_single_attempt_with_a_long_ttl_shows_its_bug():

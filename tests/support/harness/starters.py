@@ -65,5 +65,16 @@ class Starter:
         assert re.search(rf"\n{heading} +{place}( in \S+)?\n +\| {re.escape(line.strip())}\n", result.output)
         return result
 
-    def assert_library_crash(self, error):
-        assert re.search(f"library-crash.*{error}", self.check(RUN + " --explain", 1, **ONE_HOLD).text)
+    def assert_library_crash(self, error, source, lock={}):
+        """Expects a crash with the message `error`, at the line that contains `source`."""
+        result = self.assert_line(source, ONE_HOLD, lock=lock)
+        assert re.search(f"lock library [a-z ]+: [^|]*{error}", result.text)
+        (bug,) = result.bugs
+        assert bug.startswith("library-crash")
+        return bug
+
+    def assert_call_throws(self, error, source):
+        """Expects a test to report a bug with the message `error`, at the line that contains `source`."""
+        result = self.check("test --fail-fast --jobs=1", 1)
+        assert result.bugs
+        assert re.search(rf"(?s){error}.*\n +line +\S+:\d+[^\n]*\n +\| [^\n]*{re.escape(source)}", result.output)

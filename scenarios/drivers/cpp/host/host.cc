@@ -20,6 +20,12 @@
 // The runtime recognizes a thread that works on a call by this frame, which needs -O0.
 extern "C" void holdfast_driver_call(const std::function<void()>& work) { work(); }
 
+// Keeps a thread that has crashed, so that the runtime can find it by this frame and read its
+// stack.
+extern "C" void holdfast_driver_crash() {
+  for (;;) pause();
+}
+
 namespace holdfast::driver {
 
 [[gnu::weak]] Description describe(Config& /*config*/) { return {}; }
@@ -78,14 +84,26 @@ std::string exception_text() {
 }
 
 // Reports what would end an application as "crash", which is a finding.
-void report_crashes() {
-  std::set_terminate([] { end_with("crash", "std::terminate: " + exception_text()); });
+void report_crashes(bool with_stack) {
+  static bool keeps_thread = false;
+  keeps_thread = with_stack;
+  static constexpr auto kMessage = [](const std::string& text) {
+    Json message{{"type", "crash"}, {"message", text}};
+    if (keeps_thread) message["crash_symbol"] = "holdfast_driver_crash";
+    return message;
+  };
+  std::set_terminate([] {
+    send(kMessage("std::terminate: " + exception_text()));
+    if (keeps_thread) holdfast_driver_crash();
+    std::_Exit(1);
+  });
 
   static std::map<int, std::string> lines;
   for (const int number : {SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV}) {
-    lines[number] = Json{{"type", "crash"}, {"message", sigdescr_np(number)}}.dump() + '\n';
+    lines[number] = kMessage(sigdescr_np(number)).dump() + '\n';
     std::signal(number, [](int received) {
       write_all(lines.at(received));
+      if (keeps_thread) holdfast_driver_crash();
       std::_Exit(1);
     });
   }
@@ -157,7 +175,9 @@ class Library {
     }
     send(hello_of(description_, config_));
 
-    nodes_ = nodes_in(receive(), "nodes");
+    const Json start = receive();
+    if (start.value("stacks", false)) report_crashes(/*with_stack=*/true);
+    nodes_ = nodes_in(start, "nodes");
     send({{"type", "started"}});
   }
 
@@ -349,7 +369,7 @@ int main() {  // NOLINT(bugprone-exception-escape): the terminate handler report
   using namespace holdfast::driver;
   std::setvbuf(stdout, nullptr, _IONBF, 0);
   std::signal(SIGPIPE, SIG_IGN);  // hiredis leaves that to the application.
-  report_crashes();
+  report_crashes(/*with_stack=*/false);
 
   Library library;
   for (std::map<int, Caller> callers;;) {

@@ -282,6 +282,7 @@ func (session *hostSession) hello(config *Config) {
 // ends the process, which Holdfast also counts as a crash.
 func (session *hostSession) reportPanic() {
 	if cause := recover(); cause != nil {
+		fmt.Fprintf(os.Stderr, "panic: %v\n\n%s\n", cause, debug.Stack())
 		session.send("crash", hostFields{"message": fmt.Sprint("panic: ", cause)})
 		panic(cause)
 	}

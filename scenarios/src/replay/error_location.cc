@@ -1,0 +1,155 @@
+#include "scenarios/src/replay/error_location.h"
+
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <boost/algorithm/string/trim.hpp>
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+
+#include "reports/check/record/record.h"
+#include "scenarios/src/clients/external/capabilities.h"
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/model/files/trust.h"
+#include "scenarios/src/replay/stack_frames.h"
+#include "scenarios/src/traffic/secrets.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::replay {
+namespace {
+
+using report::Frame;
+
+// Returns the frames of the first stack in `text`, in the order of their lines.
+Frames first_stack_in(const std::string& text, const model::DriverSpec& driver) {
+  static const RE2 go_call(R"((?:\S*/)?(\S+)\([^()]*\))"), goes_on(R"(^(\s|#\d|Stack trace:))");
+  Frames frames;
+  std::istringstream lines(text);
+  for (std::string line, go_function; std::getline(lines, line);) {
+    if (RE2::FullMatch(line, go_call, &go_function)) continue;
+    if (!frames.empty() && !RE2::PartialMatch(line, goes_on)) break;
+    std::optional<Frame> frame = read_frame(line, driver);
+    if (!frame) continue;
+
+    // Go prints a function above its file, and has compiled the driver under another name.
+    if (frame->file.ends_with(".go")) frame->function = go_function;
+    if (frame->file.ends_with("/holdfast_driver.go")) frame->file = driver.file;
+    frames.push_back(*frame);
+  }
+  return frames;
+}
+
+// Returns the stack that was last printed with `message`, innermost first.
+Frames stack_of_message(const std::string& printed, std::string message,
+                        const model::DriverSpec& driver) {
+  message.resize(std::min(message.size(), message.find('\n')));
+  boost::trim_right_if(message, boost::is_any_of(": "));  // An exception may have no text.
+  const std::size_t at = printed.rfind(message);
+  if (message.empty() || at == printed.npos) return {};
+
+  // Only Python prints the stack above the message, and the innermost frame last.
+  static const RE2 ends_at_message(R"(.*\n( .*\n)+\S*)", RE2::Latin1);
+  const std::size_t start = std::min(at, printed.rfind("Traceback (most recent call last)", at));
+  const std::string above = printed.substr(start, at - start);
+  if (!RE2::FullMatch(above, ends_at_message)) return first_stack_in(printed.substr(at), driver);
+  Frames frames = first_stack_in(above, driver);
+  std::ranges::reverse(frames);
+  return frames;
+}
+
+bool is_in_host_or_language(const Frame& frame, const model::DriverSpec& driver) {
+  static const RE2 renamed_host(R"(^holdfast/|/holdfast_host\.go$)");
+  static const RE2 host(R"(/(host|holdfast_driver)/[^/]*$|/run_driver\.py$)");
+  static const RE2 standard(R"(/lib(64)?/python3[^/]*/|/go.*/src/[^.]+/[^/]+\.go$)");
+  if (frame.file.starts_with('<') || RE2::PartialMatch(frame.file, renamed_host)) return true;
+  if (RE2::PartialMatch(frame.file, host)) {
+    return model::is_below(frame.file, external::drivers_folder());
+  }
+  return RE2::PartialMatch(frame.file, standard) &&
+         frame.file.find("-packages/") == std::string::npos && !is_in_project(frame, driver);
+}
+
+const model::DriverSpec* driver_behind(const model::Scenario& scenario,
+                                       const history::Event& error) {
+  return driver_of(scenario, scenario.clients.at(error.actor - 1U));
+}
+
+// Replays the run up to an error of a driver, and returns its frames in the lock and the driver.
+Frames frames_of_error(const model::Scenario& scenario, const history::History& history,
+                       const history::Event& error) {
+  const model::DriverSpec& driver = *driver_behind(scenario, error);
+  external::StackProbe probe{.process = history.setup.process_of(error.actor), .at = error.at};
+  try {
+    simulated::SimRun(scenario).probe_stacks(history.setup.seed, probe);
+  } catch (const external::Failure&) {
+    return {};
+  }
+
+  Frames frames = stack_of_message(traffic::masked(probe.printed),
+                                   traffic::masked(history.notes[error.note]), driver);
+  std::erase_if(frames, [&](const Frame& frame) {
+    return is_in_client(frame) || is_in_host_or_language(frame, driver);
+  });
+  return frames;
+}
+
+// Returns the error that the finding is about, or null. A call may throw only because an earlier
+// command has taken or lost the key. That command is then the better line to show.
+const history::Event* error_behind(const report::ViolationRun& run) {
+  const check::Finding& finding = run.explanation.finding;
+  if (finding.check == check::Check::library_crash && !finding.events.empty()) {
+    const history::Event& last = run.history.events[finding.events.back()];
+    return last.is_uncaught_error() ? &last : nullptr;
+  }
+  if (!finding.is(check::Cause::none, check::Cause::gives_up_early)) return nullptr;
+
+  const report::Record record(run.history);
+  const bool is_never_granted = finding.check == check::Check::progress && record.acquired.empty();
+  if (!is_never_granted && finding.check != check::Check::undisturbed_hold) return nullptr;
+  const auto found = std::ranges::find_if(run.history.events, [&](const history::Event& event) {
+    return is_thrown(event) && event.grant == finding.first_grant &&
+           event.at == finding.overlap.end;
+  });
+  return found == run.history.events.end() ? nullptr : &*found;
+}
+
+// Returns true if the last unindented statement up to the frame begins a class, other than a
+// Driver.
+bool is_in_class_of_lock(const Frame& frame) {
+  static const RE2 statement(R"(^[\w$])"), begins_class(R"(^(\w+ )*(class|record) )");
+  std::ifstream file(frame.file);
+  std::string line, outermost;
+  for (std::uint32_t number = 1; number <= frame.line && std::getline(file, line); ++number) {
+    if (RE2::PartialMatch(line, statement)) outermost = line;
+  }
+  return RE2::PartialMatch(outermost, begins_class) && outermost.find("Driver") == outermost.npos;
+}
+
+}  // namespace
+
+report::SourceLocation locate_error(const model::Scenario& scenario,
+                                    const report::ViolationRun& run) {
+  const history::Event* const error = error_behind(run);
+  const model::DriverSpec* const driver = error ? driver_behind(scenario, *error) : nullptr;
+  if (driver == nullptr || !external::describe(scenario, *driver).stacks) return {};
+  return describe_location(frames_of_error(scenario, run.history, *error), *driver);
+}
+
+bool is_thrown(const history::Event& event) {
+  using enum history::Kind;
+  return event.note != 0 && event.is(acquire_returned, release_returned, renewal_failed);
+}
+
+bool comes_from_lock(const model::Scenario& scenario, const history::History& history,
+                     const history::Event& error) {
+  const model::DriverSpec* const driver = driver_behind(scenario, error);
+  if (driver == nullptr || !external::describe(scenario, *driver).stacks) return false;
+  return std::ranges::any_of(frames_of_error(scenario, history, error), [&](const Frame& frame) {
+    std::error_code has_no_source;
+    return !std::filesystem::equivalent(frame.file, driver->file, has_no_source) ||
+           is_in_class_of_lock(frame);
+  });
+}
+
+}  // namespace holdfast::replay
