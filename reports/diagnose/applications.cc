@@ -40,7 +40,7 @@ Diagnosis diagnose_application(const Record& record, const check::Finding& findi
     return name_pattern(record, seen, seen ? Cause::work_stops : Cause::program_dies);
   }
   const bool needs_fault = finding.check != Check::lock_misuse && finding.harmed == Property::none;
-  return needs_fault ? Diagnosis{Cause::breaks_after} : name_pattern(record, seen, Cause::race);
+  return needs_fault ? Diagnosis{Cause::breaks_after} : name_pattern(record, seen, Cause::none);
 }
 
 }  // namespace holdfast::report

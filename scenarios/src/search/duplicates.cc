@@ -57,11 +57,7 @@ bool is_milder_form(const plan::Subject& subject, const check::Finding& known,
 
 bool is_symptom(const plan::Subject& subject, const SearchResult& result, const Example& example) {
   return std::ranges::any_of(result.examples, [&](const auto& other) {
-    // An application's race has no name if its run did not show the pattern that another has shown.
-    const check::Finding &race = example.finding, &named = other.second.finding;
-    const bool is_named = race.is(check::Cause::race) && !named.is(check::Cause::race) &&
-                          named.is_bug() && named.check == race.check && !subject.accepts(named);
-    return is_named || is_milder_form(subject, named, race);
+    return is_milder_form(subject, other.second.finding, example.finding);
   });
 }
 
@@ -95,7 +91,12 @@ std::vector<ExplainedExample> merge_duplicates(const plan::Subject& subject,
       // A bug whose id is not accepted must still fail the test.
       const bool would_hide = next.finding.is_bug() && subject.accepts(earlier.finding) &&
                               !subject.accepts(next.finding);
-      return !would_hide && are_one_mistake(next, earlier);
+      // An application's harm has no cause if its run did not show the pattern that another has
+      // shown.
+      const bool lacks_pattern = subject.scenario.application &&
+                                 next.finding.is(check::Cause::none) &&
+                                 next.finding.check == earlier.finding.check;
+      return !would_hide && (lacks_pattern || are_one_mistake(next, earlier));
     });
     if (first == distinct.end()) {
       distinct.push_back(next);

@@ -114,7 +114,7 @@ def bugs(file, budget):
 
 def test_arq_runs_a_unique_job_twice_until_fixed():
     use_packages("arq==0.19", "aioredis==1.3.1", "pydantic==1.10.27")
-    assert labels(PROGRAMS / "arq/app.json") == {"race"}
+    assert labels(PROGRAMS / "arq/app.json") == {"runs-once"}
     use_packages("arq==0.28.0", "redis==5.3.1")
     assert bugs(PROGRAMS / "arq/app.json", "16runs") == []
 

@@ -48,7 +48,7 @@ def test_repeated_job_shows_no_write_of_another_job():
 def test_failed_check_without_a_gap_gets_no_remedy_and_shows_no_request():
     script = "redis-cli GET n; redis-cli SET n 1; redis-cli DEL n; echo job"
     result = run_app(1, {"A": shell(script), "B": shell(script, start="1s")}, {"job": "job", "check": ["echo", "0"]})
-    assert "race" in result.bugs
+    assert "final-check" in result.bugs
     assert "requests" not in result.scenarios[0]["violations"][0]
     assert_golden("no_proven_remedy", result.paragraph("remedy:"))
 
@@ -93,7 +93,7 @@ def test_work_that_runs_out_has_not_stalled():
 
 def test_two_increments_are_no_lost_update():
     clients = {"w": shell("redis-cli GET n; sleep 0.1; redis-cli INCR n; echo job", count=2)}
-    assert "race" in run_app(1, clients, {"job": "job", "check": "return redis.call('GET', 'n') == '3'"}).bugs
+    assert "final-check" in run_app(1, clients, {"job": "job", "check": "return redis.call('GET', 'n') == '3'"}).bugs
 
 
 def test_marker_does_not_hide_an_expired_lock():
@@ -116,5 +116,5 @@ def test_requests_that_sleep_in_one_event_loop_get_no_pattern():
                 await (await asyncio.start_server(buy, "0.0.0.0", 8000)).serve_forever()
             asyncio.run(main())"""), requests=BUY)
     result = run_app(1, {"shop": shop}, {"check": "return redis.call('GET', 'n') + 0 == $SUCCEEDED"}, until="1s")
-    assert "race" in result.bugs
+    assert "final-check" in result.bugs
     assert not re.search(r"no-lock|shop #\d", result.text)

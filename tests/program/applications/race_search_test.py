@@ -59,7 +59,7 @@ def test_check_may_call_a_copy_without_adding_a_response():
 def test_bug_that_needs_a_third_copy_says_so_and_replays():
     clients = {"w": shell("echo job $(($(redis-cli INCR turn) % 2))", count=2)}
     assert "needs a third copy" in search_app(1, clients, {"job": r"job (\d)"}).text
-    assert "w3 ran" in holdfast("test app.findings/race.json", status=1, env=SYSTEM_PATH).text
+    assert "w3 ran" in holdfast("test app.findings/runs-once.json", status=1, env=SYSTEM_PATH).text
 
 
 def test_check_that_counts_on_the_load_of_its_file_gets_no_other():

@@ -162,7 +162,7 @@ EXCUSES = vocabulary.names("TOLERATED_CAUSE", "DESIGN_LIMIT")
 # A diagnosis nearly always replaces these by a more specific name. Many scenarios expect them.
 GENERAL_CAUSES = {"key-lost", "non-owner-write", "lock-misuse"}
 # ../applications checks these.
-APPLICATION_CAUSES = {"logic-error", "race", "breaks-after", "printed-overlap", "call-outlasts-ttl",
+APPLICATION_CAUSES = {"logic-error", "breaks-after", "printed-overlap", "call-outlasts-ttl",
                       "expired-under-holder", "ignored-refusal", "commit-after-unlock", "read-before-lock",
                       "different-keys", "early-unlock", "no-lock", "program-dies", "work-stops"}
 
