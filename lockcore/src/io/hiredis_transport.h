@@ -1,5 +1,5 @@
 // The production Transport, optionally with TLS. hiredis buffers and parses RESP, and LoopCore
-// polls the socket. Commands sent during one loop iteration share a single write.
+// polls the socket. The commands of consecutive events share a single write.
 //
 // It uses a non-blocking redisContext rather than redisAsyncContext. The async API aborts on an
 // unsolicited reply, disconnects if one channel is denied, and mishandles a quick resubscription.

@@ -31,7 +31,7 @@ namespace holdfast::detail {
 Instant boottime_now();
 
 // A hook that runs before the loop blocks, like Redis's beforeSleep(). Connections use it to send
-// all commands of one iteration with a single write.
+// the commands of many events with a single write.
 class BeforeSleepHook {
  public:
   virtual void before_sleep() = 0;

@@ -10,6 +10,8 @@
 #include <holdfast/env.h>
 #include <holdfast/event_loop.h>
 
+#include "lockcore/src/io/loop_core.h"
+
 namespace holdfast {
 namespace {
 
@@ -148,6 +150,19 @@ TEST(EventLoop, DestructorDestroysSuspendedTasks) {
     EXPECT_FALSE(destroyed);
   }
   EXPECT_TRUE(destroyed);
+}
+
+// With one write for all, the client and Redis would take turns instead of working at once.
+TEST(EventLoop, LongBatchIsWrittenInAFewParts) {
+  struct Writer final : detail::BeforeSleepHook {
+    void before_sleep() override { ++writes; }
+    int writes = 0;
+  } writer;
+  detail::LoopCore loop;
+  for (int i = 0; i < 128; ++i) loop.soon([&] { loop.schedule_hook(writer); });
+  loop.run_due();
+  EXPECT_GE(writer.writes, 3);
+  EXPECT_LE(writer.writes, 8);
 }
 
 }  // namespace
