@@ -139,6 +139,7 @@ void ServerConnection::on_handshake_reply(Socket& socket, const Reply& reply) {
         socket.transport->credentials() != nullptr && reply.text.starts_with("WRONGPASS");
     const bool is_final = is_permanent_error(reply.text) && !may_rotate;
     const std::string prefix = is_final ? "" : "AUTH or SELECT was refused: ";
+    if (!is_final) avoid_address(socket);
     drop(socket, prefix + shorten_error(reply.text));
   } else if (socket.unanswered == 0) {
     establish();
@@ -177,7 +178,9 @@ void ServerConnection::drop(Socket& socket, const std::string& why) {
   const auto self = shared_from_this();  // A listener or the socket may hold the last reference.
   const std::string address = socket.transport->resolved_address();
   const bool is_bad_address = socket.state == Socket::State::connecting && !address.empty();
-  if (is_bad_address) failed_addresses_.push_back(address);
+  const bool was_of_no_use =
+      !socket.has_replied && socket.unanswered > 0 && socket.state != Socket::State::retired;
+  if (is_bad_address || (was_of_no_use && !is_permanent_error(why))) avoid_address(socket);
   if (&socket == candidate_.get()) return candidate_.reset();
   if (&socket != socket_.get()) {
     std::erase_if(retired_, [&socket](const auto& one) { return one.get() == &socket; });
@@ -227,8 +230,16 @@ std::size_t ServerConnection::choose_address(std::span<const std::string> addres
     return std::ranges::count(failed_addresses_, address) == 0;
   };
   if (std::ranges::none_of(addresses, is_untried)) failed_addresses_.clear();
+  has_several_addresses_ = addresses.size() > 1;
   has_other_address_ = std::ranges::count_if(addresses, is_untried) > 1;
   return static_cast<std::size_t>(std::ranges::find_if(addresses, is_untried) - addresses.begin());
+}
+
+// Makes later sockets prefer the other addresses of the host name.
+void ServerConnection::avoid_address(const Socket& socket) {
+  std::string address = socket.transport->resolved_address();
+  if (address.empty() || std::ranges::count(failed_addresses_, address) > 0) return;
+  failed_addresses_.push_back(std::move(address));
 }
 
 void ServerConnection::on_lookup(Socket& socket, std::span<const std::string> addresses) {
@@ -266,6 +277,7 @@ void ServerConnection::suspect_stall(Instant replace_at) {
   if (now < next_candidate_ || retired_.size() == kMaxRetired) return;
   candidate_backoff_ = std::clamp(2 * candidate_backoff_, kMaxReconnectDelay, kConnectTimeout);
   next_candidate_ = now + candidate_backoff_;
+  if (candidate_) avoid_address(*candidate_);  // Two silent sockets suggest a frozen server.
   candidate_ = detail::make_pooled<Socket>(*this);
 }
 
@@ -342,6 +354,7 @@ void ServerConnection::send_pubsub(Command command) {
 
 void ServerConnection::on_reply(Socket& socket, Reply&& reply) {
   if (is_rejection(reply) && (&socket != socket_.get() || sent_.empty())) {
+    avoid_address(socket);
     return drop(socket, shorten_error(reply.text));
   }
   if (socket.unanswered == 0) {
@@ -354,6 +367,9 @@ void ServerConnection::on_reply(Socket& socket, Reply&& reply) {
   if (socket.state == Socket::State::retired) return;
   if (socket.state == Socket::State::handshake) return on_handshake_reply(socket, reply);
   ++replies_;
+  socket.has_replied = true;
+  const bool was_suspected = candidate_backoff_ > Duration::zero();
+  if (was_suspected) std::erase(failed_addresses_, socket.transport->resolved_address());
   candidate_ = nullptr;
   candidate_backoff_ = {};
   next_candidate_ = Instant::min();
@@ -369,10 +385,14 @@ void ServerConnection::match_reply(CallResult&& result) {
     backoff_ = {};
   }
   // After READONLY, DNS or a proxy may point to a new master. A listener tracks the master itself.
-  if (!result.answered() && result.reply.text.starts_with("READONLY") && listener_ == nullptr &&
+  const std::string_view error = result.answered() ? std::string_view() : result.reply.text;
+  const bool is_replica =
+      error.starts_with("READONLY") || (has_several_addresses_ && error.starts_with("MASTERDOWN"));
+  if (is_replica && listener_ == nullptr &&
       env_.now() - socket_->since >= kReplicaReconnectInterval) {
     reconnect_reason = "the server is a replica";
   }
+  if (!reconnect_reason.empty()) avoid_address(*socket_);
   Request& request = sent_.front();
   // A late listener may close this connection or hold its last reference.
   const auto self = request.late.listener ? shared_from_this() : nullptr;

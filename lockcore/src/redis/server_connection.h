@@ -12,6 +12,7 @@
 //
 // An open socket gets no sign if its host name moves to another server. The connection therefore
 // looks the name up from time to time, and reconnects if its address stays absent from the answers.
+// If the name has several addresses, one that is down, frozen or read-only gives way to the next.
 #pragma once
 
 #include <cstddef>
@@ -86,8 +87,9 @@ class ServerConnection final : public RedisClient,
     State state = State::connecting;
     Instant since;  // When the socket was opened or, once it is up, established.
     std::size_t unanswered = 0;
-    int absences = 0;         // How many lookups in a row lacked the socket's address.
-    bool subscribed = false;  // Unsolicited replies are pub/sub messages.
+    int absences = 0;          // How many lookups in a row lacked the socket's address.
+    bool has_replied = false;  // It has answered a request.
+    bool subscribed = false;   // Unsolicited replies are pub/sub messages.
   };
   // An exchange that is queued or awaits replies. After a timeout, it keeps its place in the order.
   struct Request {
@@ -110,6 +112,7 @@ class ServerConnection final : public RedisClient,
   void drop(Socket& socket, const std::string& why);
 
   std::size_t choose_address(std::span<const std::string> addresses);
+  void avoid_address(const Socket& socket);
   void on_lookup(Socket& socket, std::span<const std::string> addresses);
 
   void suspect_stall(Instant replace_at);
@@ -144,8 +147,9 @@ class ServerConnection final : public RedisClient,
   Instant last_call_ = Instant::min();
 
   bool has_host_name_ = false;
-  std::vector<std::string> failed_addresses_;  // Those of the host name that did not accept.
+  std::vector<std::string> failed_addresses_;  // Those of the host name that were of no use.
   bool has_other_address_ = false;             // The latest socket had an untried alternative.
+  bool has_several_addresses_ = false;
 
   Timer reconnect_;
   Instant next_connect_ = Instant::min();

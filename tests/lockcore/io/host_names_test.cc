@@ -69,7 +69,7 @@ extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo
   if (name == "rotates.test") {
     return system(rotations++ % 3 == 0 ? "127.0.0.1" : kOtherAddress, service, wanted, found);
   }
-  if (name == "two.test") {  // The servers of the tests do not listen on the first address.
+  if (name == "two.test") {  // Most servers of the tests do not listen on the first address.
     const int error = system("127.0.0.2", service, wanted, found);
     return error != 0 ? error : system("127.0.0.1", service, wanted, &(*found)->ai_next);
   }
@@ -111,6 +111,41 @@ TEST(HostNames, EveryAddressIsTried) {
   Client client(by_name("two.test", redis));
   Lock lock(client, "k", relaxed_options());
   EXPECT_TRUE(lock.try_lock()) << lock.last_text();
+}
+
+// The second address of "two.test" is a master, and the first is its replica.
+struct FirstAddress : testing::Test {
+  void SetUp() override { ASSERT_TRUE(ask_replica({"REPLICAOF", "127.0.0.1", port}).is_ok()); }
+
+  Reply ask_replica(Command command) const {
+    EventLoop loop;
+    Reply reply;
+    loop.run(test::send_command(loop, replica.by_socket(), std::move(command), reply));
+    return reply;
+  }
+  void expect_lock(const std::string& database = "0") const {
+    Client client({.nodes = {"redis://two.test:" + port + "/" + database}});
+    Lock lock(client, "k");
+    EXPECT_TRUE(lock.try_lock_for(10s)) << lock.last_text();
+  }
+
+  LiveServer master;
+  const std::string port = std::to_string(master.port());
+  test::RedisUnderTest replica{{"--bind", "127.0.0.2", "--port", port}};
+};
+
+TEST_F(FirstAddress, GivesWayIfReadOnly) { expect_lock(); }
+
+TEST_F(FirstAddress, GivesWayIfItsMasterIsDown) {
+  ask_replica({"CONFIG", "SET", "replica-serve-stale-data", "no"});
+  ask_replica({"REPLICAOF", "127.0.0.1", std::to_string(test::free_port())});
+  expect_lock();
+}
+
+TEST_F(FirstAddress, GivesWayIfFrozen) {
+  replica.freeze();
+  expect_lock();
+  expect_lock("7");  // Here the handshake gets no reply.
 }
 
 TEST(HostNames, HolderIsToldIfTheNewServerLacksItsKey) {
