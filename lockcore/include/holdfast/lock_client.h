@@ -83,7 +83,8 @@ struct LockOptions {
   std::optional<Duration> max_hold = {};  // Stop renewing and report a loss after this long.
   Duration min_hold = Duration::zero();   // Delay a release until the lock was held this long.
   // How long releases are retried in the background, after a failed attempt or after release() has
-  // returned. Defaults to the ttl, after which the key has expired.
+  // returned. Defaults to the ttl, after which the key has expired. No retry starts later than 3 s
+  // after both the release and the destruction of the LockClient.
   std::optional<Duration> cleanup_budget = {};
 
   friend bool operator==(const LockOptions&, const LockOptions&) = default;

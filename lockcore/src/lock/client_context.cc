@@ -12,7 +12,7 @@ void ClientContext::close() {
   };
   static NullObserver null_observer;
   observer_ = &null_observer;
-  closed_ = true;
+  closed_at_ = is_env_alive() ? env_.now() : Instant();
   closed_signal_.notify();
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -51,7 +52,8 @@ class ClientContext {
 
   // Detaches the observer and notifies closed_signal(). Called when the LockClient is destroyed.
   void close();
-  bool is_closed() const noexcept { return closed_; }
+  bool is_closed() const noexcept { return closed_at_.has_value(); }
+  std::optional<Instant> closed_at() const noexcept { return closed_at_; }
   Signal& closed_signal() noexcept { return closed_signal_; }
 
   // Connections are opened on first use. A link from take_link() goes back to pool(node).
@@ -106,7 +108,7 @@ class ClientContext {
   std::vector<LeaseEntry*> leases_;
   Duration longest_lease_{};
   std::uint64_t acquisitions_ = 0;
-  bool closed_ = false;
+  std::optional<Instant> closed_at_;
 };
 
 }  // namespace holdfast

@@ -20,6 +20,15 @@ Duration pause_before_retry(Duration request_timeout, Duration elapsed) {
   return std::clamp<Duration>(elapsed / 16, first, std::chrono::seconds(1));
 }
 
+// Returns when to give up a release that began at `start`: at `until`, or earlier if the client has
+// been destroyed, because EventLoop::run() waits for the retries.
+Instant end_of_retries(const LeaseState& lease, Instant start, Instant until) {
+  // Enough for a reconnect, which may take 2 s, and for one more request.
+  constexpr Duration kAfterClose = std::chrono::seconds(3);
+  const std::optional<Instant> closed = lease.context->closed_at();
+  return closed ? std::min(until, std::max(start, *closed) + kAfterClose) : until;
+}
+
 // Whether a caller waits for the release, as opposed to background cleanup.
 enum class Awaited : std::uint8_t { no, yes };
 
@@ -92,7 +101,7 @@ Task<void> await_late_reply(std::shared_ptr<LeaseState> lease,
   const RedisClient& client = *request->link->client;
   const std::uint64_t connection = client.generation();
   while (!request->late_status && !client.is_disconnected() && client.generation() == connection &&
-         !lease->context->is_cluster() && env.now() < until) {
+         !lease->context->is_cluster() && env.now() < end_of_retries(*lease, start, until)) {
     const Duration pause = pause_before_retry(lease->resolved.request_timeout, env.now() - start);
     const Instant next_check = std::min(until, env.now() + pause);
     co_await Sleep(env, next_check);
@@ -102,14 +111,14 @@ Task<void> await_late_reply(std::shared_ptr<LeaseState> lease,
 // Keeps the connection open until the release gets its reply, for up to a minute. Redis discards
 // commands queued behind a WAIT when their connection closes.
 Task<void> drain_connection(std::shared_ptr<LeaseState> lease, std::size_t node,
-                            std::shared_ptr<const Link> link) {
+                            std::shared_ptr<const Link> link, Instant start) {
   constexpr Duration kDrainTimeout = std::chrono::seconds(60);
   const std::uint64_t connection = link->client->generation();
   const Instant deadline = lease->env().now() + kDrainTimeout;
   LinkPool& pool = lease->context->pool(node);
   ++pool.draining;
   while (!link->is_idle() && link->client->generation() == connection &&
-         lease->env().now() < deadline) {
+         lease->env().now() < end_of_retries(*lease, start, deadline)) {
     const Instant next_check = lease->env().now() + lease->resolved.request_timeout;
     co_await Sleep(lease->env(), next_check);
   }
@@ -169,13 +178,13 @@ Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t nod
       if (answered) break;
     }
     const Instant again = env.now() + pause_before_retry(timeout, env.now() - start);
-    if (again >= until) break;
+    if (again >= end_of_retries(*lease, start, until)) break;
     co_await Sleep(env, again);
   }
 
   if (is_draining) --lease->context->pool(node).draining;
   if (!answered && lease->options.replicas > 0) {
-    co_await drain_connection(lease, node, std::move(link));
+    co_await drain_connection(lease, node, std::move(link), start);
   }
   lease->connections().end_release();
   co_return deletion;

@@ -102,5 +102,30 @@ TEST(LockClient, RenewalsOfManyLocksAreBatched) {
   EXPECT_LT(reads, renewals / 2) << renewals << " renewals";
 }
 
+Task<void> release_during_outage(EventLoop& loop, Endpoint node, std::function<void()> outage) {
+  test::IgnoreEvents quiet;
+  LockClient client(loop, {std::move(node)}, quiet);
+  const LockOptions options{.ttl = 45s};
+  const std::string key = "report";
+  const std::stop_token never;
+  const AcquireResult result = co_await client.acquire(key, options, never);
+  EXPECT_TRUE(result.lease) << result.text;
+  if (!result.lease) co_return;
+  outage();
+  co_await result.lease->release();
+}
+
+TEST(Shutdown, RetriesOfAReleaseEndSoonAfterTheirClient) {
+  test::LiveServer killed, frozen;
+  EventLoop loop;
+  const Instant start = loop.now();
+  loop.spawn(release_during_outage(loop, killed.by_port(), [&] { killed.kill_hard(); }),
+             ThreadRole::caller);
+  loop.spawn(release_during_outage(loop, frozen.by_port(), [&] { frozen.freeze(); }),
+             ThreadRole::caller);
+  loop.run();
+  EXPECT_LT(loop.now() - start, 15s);
+}
+
 }  // namespace
 }  // namespace holdfast::test
