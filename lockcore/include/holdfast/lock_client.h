@@ -68,7 +68,8 @@ struct LockOptions {
   bool confirm_renewals = true;  // Also WAIT after each renewal.
   bool fencing = false;          // Generate a fencing token. See Lease::fencing_token().
   // Never issue a token below the server's TIME in microseconds, so that tokens keep rising after
-  // Redis has lost the counter. If false, the tokens of a new counter start at 1.
+  // Redis has lost the counter. The counter then expires a day after its last token. If false, it
+  // never expires, and the tokens of a new counter start at 1.
   bool fencing_clock = true;
   // Restore the key on nodes that lost it, provided that a quorum has held it continuously.
   // Requires several nodes, and defaults to true for them.
@@ -105,11 +106,12 @@ class Lease {
   virtual Instant valid_until() const = 0;  // Renewals move this, until it has passed.
   // Returns a number that increases with every grant of this key, or 0 without
   // LockOptions::fencing. The protected resource must reject reads and writes whose token is lower
-  // than one it has seen. A token needs 64 bits, and is below 2^53.
+  // than one it has seen. A token needs 64 bits, and is below 2^53: with a larger counter, the
+  // acquire fails as `refused`.
   //
-  // The counter is a Redis key without a TTL. If a node loses it (restart, flush, eviction,
-  // failover), tokens keep rising provided that the clock of the server that issues the next token
-  // is ahead of the last one. See LockOptions::fencing_clock.
+  // The counter is a Redis key. If a node loses it (expiry, restart, flush, eviction, failover),
+  // tokens keep rising provided that the clock of the server that issues the next token is ahead of
+  // the last one. See LockOptions::fencing_clock.
   virtual std::int64_t fencing_token() const = 0;
   virtual const std::string& key() const = 0;
   // Returns the value stored in the lock key. Repaired nodes store a later attempt number.

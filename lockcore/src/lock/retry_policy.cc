@@ -26,7 +26,7 @@ bool is_refusal(const NodeReply& reply) {
 }
 
 // Returns true if access is denied, if a Redis Cluster or a proxy cannot serve this kind of lock,
-// or if the fencing counter holds unrelated data.
+// or if the fencing counter holds unrelated data or too large a number.
 bool is_permanent_failure(const NodeReply& reply) {
   const std::string& text = reply.text;
   if (text == kClusterInQuorum || text == kClusterNotDurable || text == kNotACluster ||
@@ -35,7 +35,9 @@ bool is_permanent_failure(const NodeReply& reply) {
   }
   if (!is_script_error(reply)) return reply.kind == ReplyKind::refused && is_permanent_error(text);
   return is_access_denied(text) || text.find("WRONGTYPE ") != text.npos ||
-         text.find("value is not an integer") != text.npos;
+         text.find("value is not an integer") != text.npos ||
+         text.find("would overflow") != text.npos ||
+         text.find("fencing counter is too large") != text.npos;
 }
 
 }  // namespace

@@ -83,15 +83,15 @@ ScriptCall Round::script_call(std::string_view renewed) const {
   if (kind_ == Kind::renewal) {
     return {&kExtendScript, {lease_->key}, {renewed, lease_->resolved.ttl_ms}};
   }
+  const std::string_view clock = lease_->uses_fencing_clock() ? kUsesClock : "";
   if (kind_ == Kind::write_back) {
-    return {&kRaiseFenceScript, {lease_->key, lease_->counter_key}, {token_, number_text_}};
+    return {&kRaiseFenceScript, {lease_->key, lease_->counter_key}, {token_, number_text_, clock}};
   }
   if (lease_->is_taken_over()) {
     return {&kTakeOverScript,
             {lease_->key},
             {token_, lease_->previous_token(), lease_->resolved.ttl_ms}};
   }
-  const std::string_view clock = lease_->uses_fencing_clock() ? kUsesClock : "";
   const auto id_prefix = std::string_view(token_).substr(0, AttemptToken::kIdDigits + 1);
   return {&kAcquireScript,
           {lease_->key, lease_->counter_key},

@@ -17,16 +17,33 @@ namespace holdfast {
   "  held = held.err:find('^WRONGTYPE') and '' or redis.call('GET', KEYS[" index "])\n" \
   "end"
 
+// Lua that defines store_token(), which sets a fencing counter to `token`, or to the server's time
+// if that is higher and `follows` is set. It returns the new value. With the clock, the counter
+// expires a day after the time that it stands for, which is more than a wrong time zone explains.
+// Lua's numbers are exact only below 2^53.
+#define HOLDFAST_STORE_TOKEN \
+  "local function store_token(counter, token, uses_clock, follows)\n" \
+  "  local time = uses_clock and redis.call('TIME')\n" \
+  "  local now = time and time[1] * 1000000 + time[2]\n" \
+  "  if now and follows then token = math.max(token, now) end\n" \
+  "  local text = string.format('%.0f', token)\n" \
+  "  if token >= 2^53 then\n" \
+  "    error('the fencing counter is too large for exact tokens: ' .. counter .. ' is near ' ..\n" \
+  "      text .. '; lower it, and the token that the resource stores, below 2^53')\n" \
+  "  end\n" \
+  "  if now then\n" \
+  "    local ttl = 86400000 + math.max(token - now, 0) / 1000\n" \
+  "    redis.call('SET', counter, text, 'PX', string.format('%.0f', ttl))\n" \
+  "  else\n" \
+  "    redis.call('SET', counter, text)\n" \
+  "  end\n" \
+  "  return token\n" \
+  "end\n"
+
 // Lua that defines next_token(), which raises a fencing counter by one, or to the server's time.
-#define HOLDFAST_NEXT_TOKEN \
+#define HOLDFAST_NEXT_TOKEN HOLDFAST_STORE_TOKEN \
   "local function next_token(counter, uses_clock)\n" \
-  "  local token = redis.call('INCR', counter)\n" \
-  "  if not uses_clock then return token end\n" \
-  "  local time = redis.call('TIME')\n" \
-  "  local now = time[1] .. string.format('%06d', time[2])\n" \
-  "  if token >= tonumber(now) then return token end\n" \
-  "  redis.call('SET', counter, now)\n" \
-  "  return tonumber(now)\n" \
+  "  return store_token(counter, redis.call('INCR', counter), uses_clock, true)\n" \
   "end\n"
 
 // Lua that is true if a waiter that has died or given up has left this channel. PUBLISH would also
@@ -56,7 +73,7 @@ if KEYS[2] then fence = next_token(KEYS[2], ARGV[4]) end
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[3])
 return fence
 )lua",
-                               "527bfc5c697684e6fbe34ea31c5a745540037993"};
+                               "4e390a4997b578976eda252798275815266c94f5"};
 
 const Script kExtendScript = {HOLDFAST_READ_LOCK("1") R"lua(
 if held == ARGV[1] then return redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
@@ -118,15 +135,14 @@ return 1
 )lua",
                                 "a581530cf5a0e66212e25d9b3e2a6e35b2a09e99"};
 
-const Script kRaiseFenceScript = {HOLDFAST_READ_LOCK("1") R"lua(
+const Script kRaiseFenceScript = {HOLDFAST_STORE_TOKEN HOLDFAST_READ_LOCK("1") R"lua(
 if held ~= ARGV[1] then return held and -1 or 0 end
 local fence = tonumber(redis.call('GET', KEYS[2]) or 0)
 local number = tonumber(ARGV[2])
 if fence >= number then return fence end
-redis.call('SET', KEYS[2], ARGV[2])
-return number
+return store_token(KEYS[2], number, ARGV[3])
 )lua",
-                                  "39e38d154046e97de02a571c54bd8153270f8898"};
+                                  "a2217092d951a9e81e92e48013871aa4e2bfc0dc"};
 
 const Script kAcquireAllScript = {HOLDFAST_NEXT_TOKEN
                                   R"lua(local count = math.floor((#ARGV - 1) / 2)
@@ -147,7 +163,7 @@ for i = 1, count do
 end
 return fences
 )lua",
-                                  "b3b6e3a3c0de54ff8a0a29786ea72203b0160494"};
+                                  "5d48532303c6da2481a989b264af60cfd21b52df"};
 
 const Script kHolderScript = {HOLDFAST_READ_LOCK("1") R"lua(
 return held and {held, redis.call('PTTL', KEYS[1])} or {}
@@ -155,6 +171,7 @@ return held and {held, redis.call('PTTL', KEYS[1])} or {}
                               "26a1718e232f8e07f39d9976bf562b9c0a7f0a1b"};
 
 #undef HOLDFAST_READ_LOCK
+#undef HOLDFAST_STORE_TOKEN
 #undef HOLDFAST_NEXT_TOKEN
 #undef HOLDFAST_IS_GONE
 #undef HOLDFAST_WAKE_NEXT

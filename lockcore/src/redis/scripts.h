@@ -24,7 +24,8 @@ struct Script {
 // is raised first because scripts do not roll back, and an unused number is harmless.
 // KEYS: lock, optional fencing counter. ARGV: token "id:n", "id:", TTL in ms, optional kUsesClock.
 extern const Script kAcquireScript;
-// The argument that raises a fencing counter to at least the server's time in microseconds.
+// The argument that raises a fencing counter to at least the server's time in microseconds, and
+// gives it a TTL. Without it, a script removes the TTL. A counter of 2^53 or more fails the script.
 inline constexpr std::string_view kUsesClock = "clock";
 
 // Replaces the previous owner's token, and resets the TTL. Returns 1 on success, also if it runs
@@ -65,7 +66,7 @@ extern const Script kEnqueueScript;
 
 // Raises the fencing counter to at least `number` if the key holds the token. Returns the counter,
 // 0 if the key is missing, or -1 if it holds another token.
-// KEYS: lock, fencing counter. ARGV: token, number.
+// KEYS: lock, fencing counter. ARGV: token, number, optional kUsesClock.
 extern const Script kRaiseFenceScript;
 
 // Applies kAcquireScript to all locks or to none. Returns an array with one result per lock, or the

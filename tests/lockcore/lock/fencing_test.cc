@@ -1,7 +1,10 @@
 // Tests fencing tokens on a single instance, and the acquire script.
 #include <gtest/gtest.h>
 
+#include <holdfast/lock.h>
+
 #include "lockcore/src/redis/scripts.h"
+#include "sim/fake_redis.h"
 #include "tests/lockcore/lock_fixture.h"
 
 namespace holdfast::test {
@@ -127,7 +130,7 @@ Task<void> ask(Env& env, std::vector<Command> commands, std::vector<Reply>& repl
   }
 }
 
-TEST(Fencing, CounterKeyHasNoTtl) {
+TEST(Fencing, PlainCounterHasNoTtl) {
   LockFixture fixture(1);
   fixture.start_client(fixture.a, plan_of(2));
   std::vector<Reply> replies;
@@ -138,6 +141,54 @@ TEST(Fencing, CounterKeyHasNoTtl) {
   ASSERT_EQ(replies.size(), 2u);
   EXPECT_EQ(replies[0].text, "2");
   EXPECT_TRUE(replies[1].is_integer(-1));
+}
+
+// The write-back raises the counter of n1 to that of the others, whose clocks are ahead.
+TEST(Fencing, WrittenBackCounterExpiresADayAfterItsToken) {
+  LockFixture fixture(3);
+  for (const history::NodeId node : {kN2, kN3}) fixture.world.server(node).step_wall(2h);
+  UsePlan plan = plan_of(1);
+  plan.options.fencing_clock = true;
+  fixture.start_client(fixture.a, plan);
+  std::vector<Reply> replies;
+  const std::vector<Command> commands = {{"TTL", fence_key(kLock)}};
+  fixture.world.process(kB).start([&](Env& env) { return ask(env, commands, replies); });
+  fixture.run();
+  EXPECT_EQ(std::chrono::seconds(replies.at(0).integer), 26h - 20s);
+}
+
+struct FencingCounter : testing::Test {
+  std::int64_t next_token(bool uses_clock = true) {
+    Lock lock(client, kLock, {.fencing = true, .fencing_clock = uses_clock});
+    return LockGuard(lock).fencing_token();
+  }
+
+  sim::FakeRedis redis;
+  holdfast::Client client = redis.make_client();
+};
+
+TEST_F(FencingCounter, ExpiresAfterADayAndTokensKeepRising) {
+  const std::int64_t first = next_token();
+  Lock::all_of(client, {"a", "b"}, {.fencing = true}).lock();
+  redis.advance(23h);
+  EXPECT_EQ(redis.call({"KEYS", "*"}).elements.size(), 3U);
+  redis.advance(2h);
+  EXPECT_EQ(redis.call({"KEYS", "*"}).elements.size(), 0U);
+  EXPECT_GT(next_token(), first);
+}
+
+TEST_F(FencingCounter, StaysWhileItIsAheadOfTheClock) {
+  redis.call({"SET", fence_key(kLock), "9007199254740989"});
+  EXPECT_EQ(next_token(), 9007199254740990);
+  redis.advance(48h);
+  EXPECT_EQ(next_token(), 9007199254740991);
+}
+
+TEST_F(FencingCounter, LosesItsTtlToALockWithoutTheClock) {
+  const std::int64_t first = next_token();
+  EXPECT_EQ(next_token(false), first + 1);
+  redis.advance(48h);
+  EXPECT_EQ(next_token(false), first + 2);
 }
 
 }  // namespace

@@ -147,6 +147,9 @@ TEST(Refusal, UnusableFencingCounterIsPermanentFailure) {
   const Obstacle obstacles[] = {
       {{"RPUSH", "jobs/42:fence{jobs/42}", "x"}, "WRONGTYPE "},
       {{"SET", "jobs/42:fence{jobs/42}", "x"}, "ERR value is not an integer"},
+      {{"SET", "jobs/42:fence{jobs/42}", "9007199254740991"}, "too large for exact tokens"},
+      {{"SET", "jobs/42:fence{jobs/42}", "1800000000000000000"}, "too large for exact tokens"},
+      {{"SET", "jobs/42:fence{jobs/42}", "9223372036854775807"}, "would overflow"},
   };
   for (const Obstacle& obstacle : obstacles) {
     LockFixture fixture(1);
