@@ -36,11 +36,13 @@ enum class Wake : std::uint8_t {
   // Also wait in a queue in Redis. Each release wakes the first client in it through pub/sub, so
   // clients get the lock in FIFO order, and so do the waiters that share a client and options.
   //
-  // A waiter also retries when the key expires. It still polls, but less often the further back it
-  // is. A lost message or a paused waiter delays the others by about one `retry` interval.
+  // A waiter also retries when the key expires. It still polls, at least half as often as with
+  // `poll`, so lost messages and paused waiters leave a free lock idle for at most about two
+  // `retry` intervals. The client warns once if a server denies the queue or the messages.
   //
-  // A client that has woken a waiter leaves the lock to it for retry/10 (at most 100 ms). An
-  // acquire without `wait` is delayed by at most request_timeout/2.
+  // A client that has woken a waiter leaves the lock to it for retry/10 (at most 100 ms), unless
+  // that has recently been in vain. An acquire without `wait` is delayed by at most
+  // request_timeout/2.
   publish,
 };
 

@@ -154,7 +154,12 @@ Task<AttemptResult> retry_loop(const LeaseStates& leases, Instant called, std::s
       co_await waiter.back_off(last, stop);
     }
   }
-  waiter.leave(last.outcome == AcquireOutcome::acquired);
+
+  const bool acquired = last.outcome == AcquireOutcome::acquired;
+  if (acquired) {
+    for (const auto& lease : leases) context.fairness().end(lease->key, called, waiter.was_woken());
+  }
+  waiter.leave(acquired);
   co_return last;
 }
 

@@ -6,6 +6,18 @@
 
 namespace holdfast {
 
+void ClientContext::warn_of_denied_queue(std::size_t node) {
+  warn(endpoints_[node].name +
+       " denies the queue of waiters, so they poll; allow LPOS, LINDEX, LPUSH, "
+       "RPUSH, LPOP and LREM on the keys that start with a lock's name");
+}
+
+void ClientContext::warn_of_refused_wake_ups(std::size_t node) {
+  warn(endpoints_[node].name +
+       " refuses wake-ups, so waiters poll; allow PUBLISH and SUBSCRIBE on the channels that "
+       "start with a lock's name, or set the option `wake` to `poll`");
+}
+
 void ClientContext::close() {
   struct NullObserver final : Observer {
     void on_event(const LockEvent&) override {}

@@ -50,6 +50,9 @@ class ClientContext {
     if (!text.empty() && warnings_.insert(text).second) observer_->on_warning(text);
   }
 
+  void warn_of_denied_queue(std::size_t node);
+  void warn_of_refused_wake_ups(std::size_t node);
+
   // Detaches the observer and notifies closed_signal(). Called when the LockClient is destroyed.
   void close();
   bool is_closed() const noexcept { return closed_at_.has_value(); }

@@ -1,7 +1,11 @@
 // Remembers for which locks a client has just woken a waiter. The client does not compete with that
 // waiter, because a client that reacquires immediately would always be faster.
+//
+// The lock stays idle meanwhile if the waiter is paused or misses the message. A client therefore
+// skips backoffs, so that those that were in vain take at most a tenth of its time.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <string>
 
@@ -12,19 +16,40 @@ namespace holdfast {
 class FairnessBackoff {
  public:
   void begin(const std::string& key, Instant now, Duration length) {
-    std::erase_if(ends_, [now](const auto& entry) { return entry.second <= now; });
-    ends_[key] = now + length;
+    std::erase_if(locks_, [now](const auto& entry) {
+      return std::max(entry.second.end + entry.second.cost, entry.second.paid_at) <= now;
+    });
+    Backoff& backoff = locks_[key];
+    backoff.cost = kCostFactor * length;
+    // A single backoff in vain has no consequence, because a waiter may just have been slow.
+    if (backoff.paid_at <= now + backoff.cost) backoff.end = now + length;
   }
-  // Ends the backoff early, because this client has acquired the lock again.
-  void end(const std::string& key) { ends_.erase(key); }
+  // Ends the backoff, because a call that began at `called` has acquired the lock. The backoff was
+  // in vain if it delayed that call, and no other client's release has woken the call since.
+  void end(const std::string& key, Instant called, bool was_woken) {
+    const auto found = locks_.find(key);
+    if (found == locks_.end()) return;
+    Backoff& backoff = found->second;
+    if (called < backoff.end && !was_woken) {
+      backoff.paid_at = std::max(backoff.paid_at, backoff.end) + backoff.cost;
+    }
+    backoff.end = Instant::min();
+  }
   // Returns when the backoff for `key` ends. That is in the past if there is none.
   Instant until(const std::string& key) const {
-    const auto found = ends_.find(key);
-    return found == ends_.end() ? Instant::min() : found->second;
+    const auto found = locks_.find(key);
+    return found == locks_.end() ? Instant::min() : found->second.end;
   }
 
  private:
-  std::map<std::string, Instant> ends_;
+  static constexpr int kCostFactor = 10;
+  struct Backoff {
+    Instant end = Instant::min();
+    Duration cost = {};                // The time that makes up for one backoff in vain.
+    Instant paid_at = Instant::min();  // When all of them will have been made up for.
+  };
+
+  std::map<std::string, Backoff> locks_;
 };
 
 }  // namespace holdfast

@@ -61,7 +61,6 @@ void LeaseState::activate() {
   phase_ = Phase::active;
   valid_until_ = votes_.valid_until();
   context->add_lease(entry_);
-  context->fairness().end(key);
   start_hold_limits(options, acquired_at_);
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lockcore/src/async/quorum.h"
+#include "lockcore/src/lock/wait_queue.h"
 #include "lockcore/src/redis/scripts.h"
 
 namespace holdfast {
@@ -125,10 +126,9 @@ Task<void> drain_connection(std::shared_ptr<LeaseState> lease, std::size_t node,
   --pool.draining;
 }
 
-// Leaves the lock to the waiter that a release has woken. The time is ten times the window over
-// which other waiters spread their attempts, which is enough for its round trip.
+// Leaves the lock to the waiter that a release has woken.
 void begin_backoff(const LeaseState& lease) {
-  const Duration delay = std::min<Duration>(lease.options.retry, std::chrono::seconds(1)) / 10;
+  const Duration delay = time_to_wake(lease.options);
   lease.context->fairness().begin(lease.key, lease.env().now(), delay);
 }
 
@@ -137,10 +137,11 @@ void begin_backoff(const LeaseState& lease) {
 Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t node,
                               std::string token, Instant until, Awaited awaited) {
   Env& env = lease->env();
-  ScriptCall call = {&kReleaseScript, {lease->key}, {token}};
+  const ScriptCall without_queue = {&kReleaseScript, {lease->key}, {token}};
+  ScriptCall call = without_queue;
   // Cleanup is not published. Otherwise waiters would wake each other with every failure.
   if (awaited == Awaited::yes && !lease->queue.empty()) {
-    call = {&kPublishingReleaseScript, {lease->key}, {token, lease->queue}};
+    call = {&kPublishingReleaseScript, {lease->key, lease->queue}, {token}};
   }
 
   const Instant start = env.now();
@@ -160,8 +161,14 @@ Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t nod
     CallResult result = co_await send_release(lease, request, call, deadline, awaited);
     deletion = parse_deletion(result, first_request);
     answered = result.answered();
-    if (result.reply.integer > 1) begin_backoff(*lease);
+    if (result.reply.is_integer(kWaiterWoken)) begin_backoff(*lease);
+    if (result.reply.is_integer(kWakeUpRefused)) lease->context->warn_of_refused_wake_ups(node);
     if (answered) break;
+    if (call.script != without_queue.script && are_keys_refused(result)) {
+      if (is_access_denied(result.reply.text)) lease->context->warn_of_denied_queue(node);
+      call = without_queue;
+      continue;
+    }
 
     lease->set_release_error(lease->context->endpoints()[node].name + ": " + result.reply.text);
     if (result.status == ExecutionStatus::maybe_executed) first_request = false;
@@ -316,6 +323,7 @@ Task<ReleaseOutcome> release(std::shared_ptr<LeaseState> lease) {
   }
 
   Tally<Deletion> tally = co_await delete_on_all(lease);
+  Waiter::on_release(*lease);
   lease->connections().retire();
   const bool expired = is_expired_or_lost(*lease, env.now());
   const ReleaseResult result = decide(tally, lease->resolved, was_valid, expired);

@@ -1,5 +1,8 @@
 // A client's place in a lock's queue in Redis (see scripts.h). It ends the client's retry interval
 // early when a release wakes the client, or when the lock expires.
+//
+// Any wake-up can be lost, and any number of the waiters ahead can be paused. So every waiter looks
+// at the lock about once per retry interval, and takes it if it is free and the queue stands still.
 #pragma once
 
 #include <cstddef>
@@ -19,6 +22,10 @@
 
 namespace holdfast {
 
+// Returns how long a free lock is left to a waiter that has been woken. The time is ten times the
+// window over which other waiters spread their attempts, which is enough for its round trip.
+Duration time_to_wake(const LockOptions& options);
+
 class ReleaseWatch {
  public:
   // Subscribes to this client's channel for the lock on all nodes.
@@ -30,8 +37,15 @@ class ReleaseWatch {
   // key has expired on a quorum, the retry interval or `deadline` has passed, or `stop` is
   // requested. Before `earliest`, only this client's turn ends the wait. A missing key never ends
   // two consecutive waits, because nodes that are free but ineligible would cause a busy loop.
-  Task<void> wait(std::shared_ptr<LeaseState> lease, Instant earliest, Instant deadline,
-                  std::stop_token stop);
+  // If the lock `is_taken`, as opposed to unavailable, a waiter behind others may wait for several
+  // intervals, for as long as it sees the lock in use.
+  Task<void> wait(std::shared_ptr<LeaseState> lease, bool is_taken, Instant earliest,
+                  Instant deadline, std::stop_token stop);
+  // Cuts the wait short, because this client has released the lock. If it has woken another, it
+  // leaves the lock to that client until `backoff_end`.
+  void on_own_release(Instant now, Instant backoff_end);
+  // Returns true if any node has woken this client since it last joined the queue.
+  bool was_woken() const;
   // Ends this client's turn, because it has got the lock.
   void end_turn();
   // Leaves the queue. If it is this client's turn, passes that on to the next waiter.
@@ -39,13 +53,22 @@ class ReleaseWatch {
 
  private:
   struct Place {
-    std::optional<Duration> key_lifetime =
-        {};  // Zero if the key is missing, unset if it has no TTL.
+    // Zero if the key is missing, unset if it has no TTL.
+    std::optional<Duration> key_lifetime = {};
+    bool is_held = false;  // Each node that was heard has the key.
     std::int64_t waiters_ahead = 0;
+    bool was_skipped = false;  // The client had lost its place without being woken.
   };
+  static Vote<Place> vote_for(std::int64_t pttl);
+  static Task<Vote<Place>> look_on_node(std::shared_ptr<LeaseState> lease, std::size_t node,
+                                        Instant deadline);
   static Task<Vote<Place>> join_on_node(std::shared_ptr<LeaseState> lease, std::size_t node,
                                         Subscription::Turn turn, Instant deadline);
-  Task<Place> join(std::shared_ptr<LeaseState> lease, Instant until);
+  enum class Request : std::uint8_t { look, join };
+  Task<Place> ask(std::shared_ptr<LeaseState> lease, Request request, Instant until);
+  Task<void> wait_behind_others(std::shared_ptr<LeaseState> lease, Place place, Instant deadline,
+                                std::stop_token stop);
+  bool expects_wake_up() const;
   using Condition = bool (ReleaseWatch::*)() const;
   Task<void> wait_for(Env& env, Condition condition, Instant until, std::stop_token stop);
   void subscribe(const LeaseState& lease);
@@ -57,6 +80,9 @@ class ReleaseWatch {
   Signal changed_;
   std::vector<std::unique_ptr<Subscription>> nodes_;
   bool key_expired_ = false;  // The previous wait ended because the key expired or was missing.
+  bool was_skipped_ = false;  // Place::was_skipped, at any time since the last turn.
+  bool is_released_ = false;  // This client has released the lock, and leaves it to nobody.
+  Instant next_look_ = Instant::max();  // When the waiter that it has woken should have the lock.
 };
 
 }  // namespace holdfast

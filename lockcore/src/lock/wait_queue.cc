@@ -41,6 +41,14 @@ bool Waiter::must_queue(const LeaseState& lease) {
   return lease.options.wait > Duration::zero() && queue != nullptr && queue->releases;
 }
 
+void Waiter::on_release(const LeaseState& lease) {
+  ClientContext& context = *lease.context;
+  for (auto [it, end] = context.wait_queues().equal_range(lease.key); it != end; ++it) {
+    std::optional<ReleaseWatch>& releases = it->second->releases;
+    if (releases) releases->on_own_release(lease.env().now(), context.fairness().until(lease.key));
+  }
+}
+
 void Waiter::join(const std::shared_ptr<LeaseState>& lease) {
   if (is_queued() && lease_ == lease) return;
   leave(/*acquired=*/false);
@@ -77,6 +85,10 @@ void Waiter::unlink() {
 
 bool Waiter::is_head() const noexcept { return queue_->waiters.front() == this; }
 const AttemptResult& Waiter::head_result() const noexcept { return queue_->head_result; }
+
+bool Waiter::was_woken() const {
+  return is_queued() && queue_->releases && queue_->releases->was_woken();
+}
 
 bool Waiter::report(const AttemptResult& last, const ClientContext& context) const {
   if (listener_ == nullptr) return true;
@@ -118,14 +130,18 @@ Task<void> Waiter::back_off(const AttemptResult& last, std::stop_token stop) {
   }
   std::optional<ReleaseWatch>& releases = queue_->releases;
   if (!releases && !lease_->queue.empty() && last.taken_key()) releases.emplace(*lease_);
-  if (releases) return releases->wait(lease_, Instant::min(), policy_.deadline(), std::move(stop));
+  if (releases) {
+    const bool is_taken = last.outcome == AcquireOutcome::taken;
+    return releases->wait(lease_, is_taken, Instant::min(), policy_.deadline(), std::move(stop));
+  }
   const Instant next = next_attempt_time(lease_->env(), lease_->options, policy_.deadline());
   return sleep_until(lease_->env(), next, std::move(stop));
 }
 
 Task<void> Waiter::give_way(Instant until, std::stop_token stop) {
   HOLDFAST_CHECK(is_head() && !queue_->releases);
-  return queue_->releases.emplace(*lease_).wait(lease_, until, policy_.deadline(), std::move(stop));
+  return queue_->releases.emplace(*lease_).wait(lease_, /*is_taken=*/true, until,
+                                                policy_.deadline(), std::move(stop));
 }
 
 }  // namespace holdfast

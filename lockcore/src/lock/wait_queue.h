@@ -23,12 +23,17 @@ class Waiter {
   // Returns true if a new call should queue without making an attempt first. That is the case if it
   // may wait and the key's queue is subscribed to releases.
   static bool must_queue(const LeaseState& lease);
+  // Tells this client's waiters that it has released the key of `lease`. They need no message for
+  // that.
+  static void on_release(const LeaseState& lease);
   // Moves to the end of the queue for the lease's key, unless already in that queue.
   void join(const std::shared_ptr<LeaseState>& lease);
   // Leaves the queue, if any. The last waiter to leave ends the ReleaseWatch.
   void leave(bool acquired);
   bool is_queued() const noexcept { return queue_ != nullptr; }
   bool is_head() const noexcept;
+  // Returns true if a release has woken this client since it last joined the queue in Redis.
+  bool was_woken() const;
   const AttemptResult& head_result() const noexcept;
 
   // Passes a failed attempt to the listener. Returns false if the listener wants to give up.

@@ -50,14 +50,13 @@ namespace holdfast {
 // count the subscribers of patterns.
 #define HOLDFAST_IS_GONE(channel) "redis.pcall('PUBSUB', 'NUMSUB', " channel ")[2] == 0"
 
-// Lua that wakes the first live waiter in `queue`, and returns 2 if there was one, or else 1.
-#define HOLDFAST_WAKE_NEXT(queue) \
+// Lua that wakes the first live waiter in the queue, and returns like kPublishingReleaseScript.
+#define HOLDFAST_WAKE_NEXT \
   "while true do\n" \
-  "  local waiter = redis.pcall('LPOP', " queue ")\n" \
+  "  local waiter = redis.pcall('LPOP', KEYS[2])\n" \
   "  if type(waiter) ~= 'string' then return 1 end\n" \
   "  if not (" HOLDFAST_IS_GONE("waiter") ") then\n" \
-  "    redis.pcall('PUBLISH', waiter, '')\n" \
-  "    return 2\n" \
+  "    return type(redis.pcall('PUBLISH', waiter, '')) == 'number' and 2 or 3\n" \
   "  end\n" \
   "end"
 // clang-format on
@@ -95,35 +94,36 @@ return 0
 const Script kPublishingReleaseScript = {HOLDFAST_READ_LOCK("1") R"lua(
 if held ~= ARGV[1] then return held and held:sub(1, 32) ~= ARGV[1]:sub(1, 32) and -1 or 0 end
 redis.call('DEL', KEYS[1])
-)lua" HOLDFAST_WAKE_NEXT("ARGV[2]"),
-                                         "3c223fc10d773892f229637559d5a59e9a8d82f4"};
+)lua" HOLDFAST_WAKE_NEXT,
+                                         "30ce14fd416ed839ecc57e26687cde4002d2c99f"};
 
 const Script kDequeueScript = {
-    R"lua(if redis.pcall('LREM', ARGV[1], 1, ARGV[2]) == 1 then return 0 end
+    R"lua(if redis.pcall('LREM', KEYS[2], 1, ARGV[1]) == 1 then return 0 end
 if redis.call('PTTL', KEYS[1]) ~= -2 then return 0 end
-)lua" HOLDFAST_WAKE_NEXT("ARGV[1]"),
-    "c6499ebf77ed580fc80cdcdd6600f06b34fa5e03"};
+)lua" HOLDFAST_WAKE_NEXT,
+    "2425d7b21b68e934b2f96456752361a7adc9acbe"};
 
 // The queue expires an hour after it was created, so that nothing stays for ever if all its waiters
 // die. Those that are alive then join a new one at their next attempt.
-const Script kEnqueueScript = {R"lua(local ttl, queue = redis.call('PTTL', KEYS[1]), ARGV[1]
-local ahead = redis.pcall('LPOS', queue, ARGV[2])
-if type(ahead) == 'number' and ARGV[3] == 'back' then
-  ahead = type(redis.pcall('LREM', queue, 1, ARGV[2])) ~= 'number' and ahead
+const Script kEnqueueScript = {R"lua(local ttl, queue = redis.call('PTTL', KEYS[1]), KEYS[2]
+local ahead = redis.pcall('LPOS', queue, ARGV[1])
+local was_missing = ahead and 0 or 1
+if type(ahead) == 'number' and ARGV[2] == 'back' then
+  ahead = type(redis.pcall('LREM', queue, 1, ARGV[1])) ~= 'number' and ahead
 end
 if not ahead then
-  ahead = redis.pcall(ARGV[3] == 'front' and 'LPUSH' or 'RPUSH', queue, ARGV[2])
+  ahead = redis.pcall(ARGV[2] == 'front' and 'LPUSH' or 'RPUSH', queue, ARGV[1])
   if ahead == 1 then redis.call('PEXPIRE', queue, 3600000) end
-  if type(ahead) == 'number' then ahead = ARGV[3] == 'front' and 0 or ahead - 1 end
+  if type(ahead) == 'number' then ahead = ARGV[2] == 'front' and 0 or ahead - 1 end
 end
 if type(ahead) == 'table' then return {ttl, 0, ahead.err} end
 while ahead > 0 and )lua" HOLDFAST_IS_GONE("redis.call('LINDEX', queue, 0)") R"lua( do
   redis.call('LPOP', queue)
   ahead = ahead - 1
 end
-return {ttl, ahead}
+return {ttl, ahead, was_missing}
 )lua",
-                               "1f16a28c4626fcd4989346c949252166afc788bc"};
+                               "f5c0ad08052b832418c489d4aac1fa921e37f988"};
 
 const Script kTakeOverScript = {HOLDFAST_READ_LOCK("1") R"lua(
 local function attempt(token) return tonumber(token:sub(34)) or 0 end
@@ -223,6 +223,13 @@ bool is_noscript(const CallResult& result) {
          (text.find("'evalsha'") != text.npos || text.find("EVALSHA") != text.npos);
 }
 
+bool are_keys_refused(const CallResult& result) {
+  const std::string& text = result.reply.text;
+  return result.status == ExecutionStatus::not_executed &&
+         (text.starts_with("TRYAGAIN ") || text.starts_with("CROSSSLOT ") ||
+          text.starts_with("NOPERM"));
+}
+
 Command as_evalsha(const ScriptCall& call) { return build("EVALSHA", call.script->sha1, call); }
 Command as_eval(const ScriptCall& call) { return build("EVAL", call.script->source, call); }
 
@@ -278,6 +285,10 @@ bool check_for_stale_route(ClusterConnection& cluster, const Command& command) {
          cluster.select(cluster.route(command))->is_disconnected() && !cluster.slots().is_fresh();
 }
 
+bool names_queue(const Command& command) {
+  return command.size() > 4 && command[2] == "2" && command[4] == queue_key(command[3]);
+}
+
 // A redirected command has not executed, so resending it is safe.
 Task<WriteResult> write_to_cluster(ClusterConnection& cluster, Command command,
                                    Replication replication, Instant deadline, LateReply late,
@@ -305,7 +316,8 @@ Task<WriteResult> write_to_cluster(ClusterConnection& cluster, Command command,
       co_return written;
     }
     route = slots.follow(reply.text, route->server, routing_key(command).value_or(""));
-    if (!route) co_return written;
+    // A migration can last long, and the lock works without its queue.
+    if (!route || (reply.text.starts_with("TRYAGAIN ") && names_queue(command))) co_return written;
     // MOVED followed by ASK is normal. Beyond that, the nodes need time to agree or to move keys.
     if (redirects < 2) continue;
     const Duration pause = redirects * std::chrono::milliseconds(2);

@@ -18,6 +18,7 @@ struct Script {
 };
 
 // Every script treats a lock key that is not a string as one that holds another token.
+// It touches only the keys in KEYS, because some servers refuse any other.
 
 // Sets the lock key if it is missing or holds an earlier attempt of the same id. Returns 1, or the
 // raised fencing counter if one is given. Returns 0 if the key holds any other token. The counter
@@ -45,23 +46,25 @@ extern const Script kExtendScript;
 extern const Script kReleaseScript;
 
 // A lock's queue is a list of pub/sub channels, one for each waiting client. It is only a hint:
-// whoever finds the lock free may take it, and the scripts work without it if an ACL denies it.
-// They get its name in ARGV, because Redis Cluster refuses a script during a migration if only some
-// of its KEYS exist.
+// whoever finds the lock free may take it. A server refuses these scripts if an ACL denies the
+// queue's key, or during a slot migration. See are_keys_refused().
 
-// Like kReleaseScript, but also removes the first live waiter from the queue and wakes it. Returns
-// 2 instead of 1 if there was one.
-// KEYS: lock. ARGV: token, queue.
+// Like kReleaseScript, but also removes the first live waiter from the queue and wakes it. If there
+// was one, returns one of the two values below instead of 1.
+// KEYS: lock, queue. ARGV: token.
 extern const Script kPublishingReleaseScript;
+inline constexpr std::int64_t kWaiterWoken = 2;
+inline constexpr std::int64_t kWakeUpRefused = 3;
 
 // Removes a waiter from the queue. If a release has done that already, and the lock is still free,
 // wakes the next waiter instead.
-// KEYS: lock. ARGV: queue, the waiter's channel.
+// KEYS: lock, queue. ARGV: the waiter's channel.
 extern const Script kDequeueScript;
 
 // Adds a waiter to the queue. One that is there already keeps its place, except with "back".
-// Returns the lock's PTTL, the number of waiters ahead, and the error text if the queue cannot be
-// used. KEYS: lock. ARGV: queue, the waiter's channel, and "front", "back" or "stay".
+// Returns the lock's PTTL, the number of waiters ahead, and whether the waiter was missing from the
+// queue (1 or 0). If the queue cannot be used, the third value is the error text.
+// KEYS: lock, queue. ARGV: the waiter's channel, and "front", "back" or "stay".
 extern const Script kEnqueueScript;
 
 // Raises the fencing counter to at least `number` if the key holds the token. Returns the counter,
@@ -109,12 +112,15 @@ struct WriteResult {
 
 // Sends `command`, followed by WAIT if `replication` requires it. Both use the same connection,
 // because WAIT covers only the writes of its own connection. On a ClusterConnection, resends both
-// after MOVED, ASK and TRYAGAIN while the deadline allows it.
+// after MOVED, ASK and TRYAGAIN while the deadline allows it. A script of the queue is not resent
+// after TRYAGAIN.
 Task<WriteResult> write(RedisClient& client, Command command, Replication replication,
                         Instant deadline, LateReply late,
                         DuringDiscovery during_discovery = DuringDiscovery::wait);
 
 bool is_noscript(const CallResult& result);
+// Returns true if the server did not start a script, but might run one with fewer keys.
+bool are_keys_refused(const CallResult& result);
 
 // Decides whether eval() may resend a script after NOSCRIPT. An abandoned attempt must not be
 // resent, because it would execute after its own release.

@@ -17,6 +17,7 @@ void Subscription::end() {
   if (const auto node = std::exchange(node_, nullptr)) node->end(*this);
 }
 
+bool Subscription::is_confirmed() const { return node_->channels_.at(channel_).confirmed; }
 Subscription::Turn Subscription::turn() const { return node_->channels_.at(channel_).turn; }
 void Subscription::end_turn() { node_->channels_.at(channel_).turn = Turn::over; }
 
@@ -84,6 +85,7 @@ bool Subscriber::disconnected() {
 
 // A confirmation also wakes the waiters, because a release before it has skipped them.
 void Subscriber::pushed(const Reply& message) {
+  if (message.is_error() && is_access_denied(message.text)) was_denied_ = true;
   if (message.elements.size() < 3) return;
   const std::string& kind = message.elements[0].text;
   const bool confirmation = kind == "subscribe";

@@ -35,6 +35,8 @@ class Subscription {
   // Returns true if a message or a SUBSCRIBE confirmation has arrived since clear().
   bool notified() const noexcept { return notified_; }
   void clear() noexcept { notified_ = false; }
+  // Returns true if the server has confirmed the subscription on the current connection.
+  bool is_confirmed() const;
 
   // The subscriptions of a channel share one place in a lock's queue.
   enum class Turn : std::uint8_t {
@@ -68,6 +70,8 @@ class Subscriber final : public PushListener {
   void connected() override;
   bool disconnected() override;
   void pushed(const Reply& message) override;
+  // Returns true if the server has ever denied a command of this subscriber.
+  bool was_denied() const noexcept { return was_denied_; }
 
  private:
   friend class Subscription;
@@ -85,6 +89,7 @@ class Subscriber final : public PushListener {
   std::shared_ptr<RedisClient> connection_;
   std::map<std::string, Channel, std::less<>> channels_;
   std::deque<std::string> idle_;  // The channels that have no waiters, oldest first.
+  bool was_denied_ = false;
 };
 
 }  // namespace holdfast

@@ -127,6 +127,23 @@ TEST(RealCluster, HeldLockSurvivesEveryStepOfAMigration) {
   EXPECT_EQ(rival.fencing_token(), 2);
 }
 
+TEST(RealCluster, MigrationStopsFencedAcquiresButNoRelease) {
+  RealCluster cluster(0);
+  Client client({.nodes = {cluster.address(0)}});
+  Lock on_source(client, kKey, kFenced), on_target(client, "{b}new", kPlain);
+  on_source.lock();
+  cluster.open(kToNode1);
+  on_target.lock();
+  EXPECT_EQ(on_source.release(), ReleaseOutcome::released);
+  EXPECT_EQ(on_target.release(), ReleaseOutcome::released);
+  EXPECT_THAT(client.warnings(), testing::IsEmpty());
+
+  EXPECT_FALSE(on_source.try_lock());
+  cluster.move_keys(kToNode1);
+  cluster.finish(kToNode1);
+  EXPECT_TRUE(on_source.try_lock()) << on_source.last_text();
+}
+
 TEST(RealClusterFaults, LoadIsAlwaysReadFromTheSeed) {
   struct Loads final : Observer {
     void on_event(const LockEvent&) override {}

@@ -154,6 +154,42 @@ TEST(Acl, WaitersPollAndWarnIfTheQueueIsDenied) {
   EXPECT_PRED_FORMAT2(IsSubstring, "denies the queue", client.warnings()[0]);
 }
 
+TEST(Acl, ReleaseWorksIfOnlyTheLocksOwnKeyIsAllowed) {
+  const LiveServer redis;
+  query(redis, {"ACL", "SETUSER", "default", "resetkeys", "~k"});
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", relaxed_options());
+  lock.lock();
+  EXPECT_EQ(lock.release(), ReleaseOutcome::released);
+  ASSERT_EQ(client.warnings().size(), 1U);
+  EXPECT_PRED_FORMAT2(IsSubstring, "denies the queue", client.warnings()[0]);
+}
+
+TEST(Acl, WaiterWarnsOnceIfItMayNotSubscribe) {
+  for (const char* rule : {"-@pubsub", "resetchannels"}) {
+    const LiveServer redis;
+    query(redis, {"ACL", "SETUSER", "default", rule});
+    query(redis, {"SET", "k", "other", "PX", "500"});
+    Client client({.nodes = {redis.address()}});
+    EXPECT_TRUE(Lock(client, "k", relaxed_options()).try_lock_for(30s));
+    ASSERT_EQ(client.warnings().size(), 1U) << rule;
+    EXPECT_PRED_FORMAT2(IsSubstring, "refuses wake-ups", client.warnings()[0]);
+  }
+}
+
+TEST(Acl, OwnerDoesNotGiveWayAfterARefusedWakeUp) {
+  const LiveServer redis;
+  query(redis, {"ACL", "SETUSER", "default", "-@pubsub"});
+  query(redis, {"RPUSH", "k:waiters{k}", "first", "second", "third"});
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", {.retry = 1s});
+  for (int i = 0; i < 3; ++i) const std::scoped_lock guard(lock);
+  const std::string commands = query(redis, {"INFO", "commandstats"}).text;
+  EXPECT_EQ(commands.find("cmdstat_lpos"), commands.npos) << "the owner joined the queue";
+  ASSERT_EQ(client.warnings().size(), 1U);
+  EXPECT_PRED_FORMAT2(IsSubstring, "refuses wake-ups", client.warnings()[0]);
+}
+
 TEST(Acl, DocumentedRulesAllowFencingAndWakeUps) {
   const LiveServer redis;
   ASSERT_TRUE(query(redis, documented_acl()).is_ok());

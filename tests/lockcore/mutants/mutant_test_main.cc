@@ -98,6 +98,7 @@ bool check_fleet(const std::string& name, bool mutated) {
   const std::map<std::string, std::string (*)(std::uint64_t)> checks = {
       {"contention", random::check_contention},
       {"departed-waiters", random::check_departed_waiters},
+      {"queue-against-polling", random::check_queue_against_polling},
       {"hand-over", random::check_hand_over}};
   const std::uint64_t seeds = name == "contention" ? 2 : kSeeds;  // Those runs are long.
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {

@@ -4,6 +4,7 @@
 #include <functional>
 #include <list>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include <holdfast/lock_client.h>
@@ -55,6 +56,7 @@ class Fleet final : sim::ServerObserver, sim::ProcessHooks, Observer {
   Duration now() { return world.kernel().now().time_since_epoch(); }
 
   std::uint64_t attempts = 0;
+  std::string undeclared_key;  // A key that a script has touched, but that was not in its KEYS.
 
  private:
   Task<void> run_program(Env& env, Program program) {
@@ -64,6 +66,21 @@ class Fleet final : sim::ServerObserver, sim::ProcessHooks, Observer {
   void on_event(const LockEvent& event) override {
     if (event.kind == LockEvent::Kind::attempt_sent) ++attempts;
   }
+  std::uint16_t watch(NodeId, std::string_view key) override {
+    const auto known = std::ranges::find(keys_, key);
+    const auto id = static_cast<std::uint16_t>(known - keys_.begin() + 1);
+    if (known == keys_.end()) keys_.emplace_back(key);
+    return id;
+  }
+  void command_executed(const Key& key, const Command& command, bool) override {
+    if (!command[0].starts_with("EVAL")) return;
+    const std::string& name = keys_[key.watch - 1U];
+    const std::size_t count = std::stoul(std::string(command[2]));
+    for (std::size_t i = 0; i < count; ++i) {
+      if (command[3 + i] == name) return;
+    }
+    undeclared_key = name;
+  }
   sim::FailpointAction at_failpoint(ActorId, Failpoint, std::uint64_t) override {
     return sim::FailpointAction::proceed;
   }
@@ -72,6 +89,7 @@ class Fleet final : sim::ServerObserver, sim::ProcessHooks, Observer {
   void crashed(ActorId) override {}
 
   std::vector<Endpoint> nodes_;
+  std::vector<std::string> keys_;
   std::list<std::function<void()>> actions_;
 
  public:
@@ -82,7 +100,7 @@ Task<void> sleep_for(Env& env, Duration length) { return sleep_until(env, env.no
 
 struct Caller {
   LockOptions options;
-  Duration start = {}, work = {};
+  Duration start = {}, work = {}, rest = {};
   bool repeats = false;
   std::stop_token stop = {};
   std::vector<Duration> grants = {};
@@ -97,6 +115,7 @@ Task<void> compete(Fleet& fleet, Env& env, LockClient& client, Caller& caller) {
     caller.grants.push_back(fleet.now());
     co_await sleep_for(env, caller.work);
     co_await result.lease->release();
+    co_await sleep_for(env, caller.rest);
   } while (caller.repeats);
 }
 
@@ -195,6 +214,82 @@ void add_random_fault(Fleet& fleet, sim::Random& random, std::size_t servers, st
   }
 }
 
+// Runs `count` copies of the caller, which share the client.
+Task<void> compete_together(Fleet& fleet, Env& env, LockClient& client, Caller& caller, int count) {
+  for (int i = 1; i < count; ++i)
+    env.spawn(compete(fleet, env, client, caller), ThreadRole::caller);
+  co_await compete(fleet, env, client, caller);
+}
+
+int one_of(sim::Random& random, const std::vector<int>& values) {
+  return values[random.below(values.size())];
+}
+
+struct Service {
+  std::size_t grants = 0;
+  Duration longest_gap = {};  // Between two grants.
+  std::string undeclared_key = {};
+};
+
+// Measures how well a lock serves its live waiters. The faults strike while its first holder has
+// it, so that they cannot hit a holder in only one of the modes.
+Service serve_under_faults(Wake wake, std::uint64_t seed) {
+  constexpr Duration kFaults = 1s, kRelease = 3s, kEnd = 6s;
+  sim::Random random(seed, sim::Purpose::faults);
+  const int servers = one_of(random, {1, 1, 3});
+  const int absent = one_of(random, {0, 1, 8, 32});
+  const int live = one_of(random, {1, 2, 8});
+  const int callers = one_of(random, {1, 1, 3});
+  const int stalled = one_of(random, {0, 1, live});
+
+  const LockOptions options{.wait = 1h, .wake = wake, .request_timeout = 250ms};
+  Caller holder{.options = options, .work = kRelease};
+  Caller absentee{.options = options, .start = 100ms};
+  Caller waiter{.options = options, .start = 500ms, .repeats = true};
+  waiter.work = one_of(random, {5, 20}) * 1ms;
+  waiter.rest = one_of(random, {0, 1, 10}) * 1ms;
+
+  Fleet fleet(static_cast<std::size_t>(servers), static_cast<std::size_t>(1 + absent + live), seed);
+  sim::World& world = fleet.world;
+  ActorId last = 0;
+  const auto start = [&](Caller& caller, int count) {
+    fleet.start(++last, [&fleet, &caller, count](Env& env, LockClient& client) {
+      return compete_together(fleet, env, client, caller, count);
+    });
+    return last;
+  };
+  start(holder, 1);
+  for (int i = 0; i < absent; ++i) {
+    sim::Process& process = world.process(start(absentee, 1));
+    const bool dies = random.below(8) == 0;
+    fleet.at(kFaults, [&process, dies] { dies ? process.crash() : process.pause(std::nullopt); });
+  }
+  for (int i = 0; i < live; ++i) {
+    const ActorId client = start(waiter, callers);
+    const bool is_reset = random.below(4) == 0;
+    // A client replaces a stalled connection for commands, but cannot notice a stalled
+    // subscription.
+    for (NodeId node = 1; node <= servers; ++node) {
+      fleet.at(kFaults, [=, &world] {
+        if (i < stalled) {
+          world.partition(client, node, sim::Direction::both, sim::PartitionMode::stall);
+        } else if (is_reset) {
+          world.reset_connections(client, node);
+        }
+      });
+    }
+  }
+  fleet.run(kEnd);
+
+  Service service{.grants = waiter.grants.size(), .undeclared_key = fleet.undeclared_key};
+  waiter.grants.push_back(kEnd);
+  Duration previous = kRelease;
+  for (const Duration grant : waiter.grants) {
+    service.longest_gap = std::max(service.longest_gap, grant - std::exchange(previous, grant));
+  }
+  return service;
+}
+
 }  // namespace
 
 std::string check_contention(std::uint64_t seed) {
@@ -248,6 +343,22 @@ std::string check_departed_waiters(std::uint64_t seed) {
   const Duration limit = has_pause ? 500ms : 200ms;
   const std::vector<Duration>& grants = callers.back().grants;
   if (grants.empty() || grants.front() > kRelease + limit) return "the last waiter was delayed";
+  return {};
+}
+
+std::string check_queue_against_polling(std::uint64_t seed) {
+  const Service queue = serve_under_faults(Wake::publish, seed);
+  const Service polling = serve_under_faults(Wake::poll, seed);
+  if (polling.grants == 0) return "polling gave no grant";
+  if (2 * queue.grants < polling.grants) {
+    return "the queue gave " + std::to_string(queue.grants) + " grants, and polling " +
+           std::to_string(polling.grants);
+  }
+  // Polling may be lucky. The limit is two retry intervals and the jitter of one.
+  if (queue.longest_gap > polling.longest_gap + 500ms) {
+    return "the queue gave no grant for " + std::to_string(queue.longest_gap / 1ms) + " ms";
+  }
+  if (!queue.undeclared_key.empty()) return "KEYS lacked " + queue.undeclared_key;
   return {};
 }
 

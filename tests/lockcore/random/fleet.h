@@ -14,6 +14,11 @@ std::string check_contention(std::uint64_t seed);
 // the lock soon after the release.
 std::string check_departed_waiters(std::uint64_t seed);
 
+// Clients compete for a lock while other waiters are paused or dead, and while connections stall or
+// are reset. The run is repeated with Wake::poll. The queue must give at least half as many grants,
+// and must not leave the lock idle for much longer. No script may touch a key outside KEYS.
+std::string check_queue_against_polling(std::uint64_t seed);
+
 // A lock is handed over while a rival wants it, and the ticket arrives at two receivers. Three
 // quarters of the seeds add random faults. No two leases may be valid at once, and at most one
 // receiver may succeed, with the sender's fencing token. Without faults, one must.

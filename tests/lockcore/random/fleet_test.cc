@@ -14,6 +14,12 @@ TEST(FleetRuns, DepartedWaitersDelayTheNextOnlyBriefly) {
     EXPECT_EQ(check_departed_waiters(seed), "") << seed;
 }
 
+TEST(FleetRuns, QueueIsNeverMuchWorseThanPolling) {
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    EXPECT_EQ(check_queue_against_polling(seed), "") << seed;
+  }
+}
+
 TEST(FleetRuns, TicketThatArrivesTwiceGivesOneHolder) {
   for (std::uint64_t seed = 1; seed <= 500; ++seed) EXPECT_EQ(check_hand_over(seed), "") << seed;
 }
