@@ -111,11 +111,13 @@ class Lock {
   // - `invalid` for an all_of() or a recursive() lock, which stays held;
   // - too_late if the lease was lost. The Lock is then unlocked too.
   [[nodiscard]] std::string hand_over();
-  // Gets the lock that the ticket stands for, with a full TTL and the sender's fencing token.
-  // Returns false if the ticket is malformed, was used already or has expired; see last_outcome().
-  // While Redis is unavailable, it retries for LockOptions::wait, or for 10 s if that is zero.
-  // Throws LockError (invalid) for an all_of() or a recursive() lock.
-  [[nodiscard]] bool take_over(std::string_view ticket);
+  // Gets the lock that the ticket stands for, with a full TTL and, with LockOptions::fencing, the
+  // sender's fencing token. After any result but `acquired`, last_text() gives the reason. Goes
+  // ahead of the threads that wait for this Lock. While Redis is unavailable, it retries for
+  // LockOptions::wait, or for 10 s if that is zero. The unlock marks the ticket as `used`, unless
+  // an exception is unwinding the stack. Throws LockError (invalid) for an all_of() or a
+  // recursive() lock.
+  [[nodiscard]] TakeOverOutcome take_over(std::string_view ticket);
 
   // Renews the lease now for a full TTL, with or without LockOptions::watchdog. Returns false if
   // the renewal was not confirmed in time; the old lease may still be valid, so check held().

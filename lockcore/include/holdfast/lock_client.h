@@ -139,6 +139,22 @@ class Lease {
   virtual std::string hand_over() { return {}; }
 };
 
+// What the receiver of a ticket must do with the job that came with it.
+enum class TakeOverOutcome : std::uint8_t {
+  acquired,  // Run the job.
+  // Skip the job. Within the last hour, a receiver of this ticket has released a valid lease.
+  used,
+  // Lock afresh. The key has expired or was lost, or the ticket does not match the key and its
+  // fencing counter. The job may have been started, by a receiver that then died.
+  expired,
+  // Keep the job and its ticket. Another receiver of the ticket holds the lock now, or the nodes
+  // are unavailable, or the call was cancelled.
+  try_later,
+  // The options are invalid, or the ticket is malformed or lacks the fencing token that they ask
+  // for. Nothing was sent.
+  invalid,
+};
+
 struct AcquireResult {
   AcquireOutcome outcome = AcquireOutcome::invalid;
   std::shared_ptr<Lease> lease = nullptr;  // Null unless the outcome is `acquired`.
@@ -147,6 +163,7 @@ struct AcquireResult {
   // Number of granting nodes that deny INFO; `text` lists them. The client cannot detect replicas
   // or duplicate servers among these. They can vote only with durable_nodes.
   int unidentified_nodes = 0;
+  TakeOverOutcome take_over = TakeOverOutcome::invalid;  // Set only by take_over().
 };
 
 // Observes the attempts of one acquire call.
@@ -183,9 +200,9 @@ class LockClient {
                               AttemptListener* listener = nullptr);
 
   // Gets a lock that another client has passed on with Lease::hand_over(). The new lease has a full
-  // ttl, and the sender's fencing token. Retries like acquire(), but only while the nodes are
-  // unavailable. The outcome is `taken` if the ticket was used already or its key has expired. It
-  // is `invalid` if the ticket is malformed, or lacks the fencing token that `options` ask for.
+  // ttl and, with options.fencing, the sender's fencing token. Retries like acquire(), but only
+  // while the nodes are unavailable. AcquireResult::take_over tells the caller what to do.
+  // Releasing the lease marks the ticket as `used`. Destroying it, or passing it on, does not.
   Task<AcquireResult> take_over(std::string key, std::string ticket, LockOptions options,
                                 std::stop_token stop, AttemptListener* listener = nullptr);
 

@@ -7,6 +7,8 @@
 #include <holdfast/detail/assert.h>
 #include <holdfast/server_load.h>
 
+#include "lockcore/src/lock/lease_handle.h"
+
 namespace holdfast::detail {
 namespace {
 
@@ -21,7 +23,19 @@ Instant earliest_expiry(const std::vector<std::shared_ptr<Lease>>& leases) {
   return first;
 }
 
-Task<void> end_lease(std::shared_ptr<Lease> lease) { co_await lease->release(); }
+// Marks the Lock as acquired. Returns false if a take_over() has displaced the acquiring thread.
+bool claim(LockState& state) {
+  const std::lock_guard lock(state.mutex);
+  state.acquired = true;
+  return state.displaced == 0;
+}
+
+void leave_ticket_unused(Lease& lease) { static_cast<LeaseHandle&>(lease).leave_ticket_unused(); }
+
+Task<void> end_lease(std::shared_ptr<Lease> lease) {
+  leave_ticket_unused(*lease);
+  co_await lease->release();
+}
 
 Task<void> store_holder(Task<HolderResult> query, HolderResult& result) {
   HolderResult found = co_await query;
@@ -95,7 +109,8 @@ void ClientCore::poll_load(Duration every) {
 bool ClientCore::acquire(const std::shared_ptr<LockState>& state, const LockOptions& options,
                          const std::stop_token& stop, AttemptListener& listener,
                          AcquireResult& result) {
-  const auto begin = [&] { return acquire_leases(state, options, stop, listener, result); };
+  const std::uint64_t thread = this_thread();
+  const auto begin = [&] { return acquire_leases(state, thread, options, stop, listener, result); };
   return options.wait < kForever ? executor_->run(begin) : executor_->run_unlimited(begin);
 }
 
@@ -104,8 +119,17 @@ bool ClientCore::find_holder(const std::string& key, Duration timeout, HolderRes
       [&] { return store_holder(holdfast::find_holder(*locks_, key, timeout), result); });
 }
 
-bool ClientCore::release(const std::shared_ptr<LockState>& state, ReleaseOutcome& outcome) {
-  return executor_->run_nothrow([&] { return release_leases(state, outcome); });
+bool ClientCore::release(const std::shared_ptr<LockState>& state, bool is_job_done,
+                         ReleaseOutcome& outcome) {
+  return executor_->run_nothrow([&] {
+    if (!is_job_done && state->leases.size() == 1) leave_ticket_unused(*state->leases[0]);
+    return release_leases(state, outcome);
+  });
+}
+
+bool ClientCore::move(const std::shared_ptr<LockState>& from,
+                      const std::shared_ptr<LockState>& to) {
+  return executor_->run([&] { return move_leases(from, to); });
 }
 
 bool ClientCore::hand_over(const std::shared_ptr<LockState>& state, std::string& ticket) {
@@ -127,10 +151,10 @@ Task<void> ClientCore::check_held(const std::vector<std::string>& keys, std::uin
   co_return;
 }
 
-Task<void> ClientCore::acquire_leases(std::shared_ptr<LockState> state, LockOptions options,
-                                      std::stop_token stop, AttemptListener& listener,
-                                      AcquireResult& result) {
-  state->self_deadlock = is_held_by(owner_of(*state), state->keys);
+Task<void> ClientCore::acquire_leases(std::shared_ptr<LockState> state, std::uint64_t thread,
+                                      LockOptions options, std::stop_token stop,
+                                      AttemptListener& listener, AcquireResult& result) {
+  state->self_deadlock = is_held_by(thread, state->keys);
   if (state->self_deadlock) {
     result.outcome = AcquireOutcome::taken;
     result.text = "this thread already holds it through another Lock";
@@ -142,7 +166,15 @@ Task<void> ClientCore::acquire_leases(std::shared_ptr<LockState> state, LockOpti
         state->ticket ? locks_->take_over(key, *state->ticket, options, stop, &listener)
                       : locks_->acquire(key, options, stop, &listener);
     result = co_await call;
-    if (result.lease) register_leases(state, {std::exchange(result.lease, nullptr)});
+    std::shared_ptr<Lease> lease = std::exchange(result.lease, nullptr);
+    if (!lease) co_return;
+    state->must_queue_again = !claim(*state);
+    if (state->must_queue_again) {
+      result.outcome = AcquireOutcome::taken;
+      co_await lease->release();
+    } else {
+      register_leases(state, {std::move(lease)});
+    }
     co_return;
   }
   const AcquireAllResult all = co_await acquire_all(*locks_, state->keys, options, stop, &listener);
@@ -183,6 +215,13 @@ Task<void> ClientCore::release_leases(std::shared_ptr<LockState> state, ReleaseO
 Task<void> ClientCore::hand_over_lease(std::shared_ptr<LockState> state, std::string& ticket) {
   ticket = state->leases.front()->hand_over();
   if (!ticket.empty()) unregister_leases(*state);
+  co_return;
+}
+
+Task<void> ClientCore::move_leases(std::shared_ptr<LockState> from, std::shared_ptr<LockState> to) {
+  std::vector<std::shared_ptr<Lease>> leases = from->leases;
+  unregister_leases(*from);
+  register_leases(to, std::move(leases));
   co_return;
 }
 

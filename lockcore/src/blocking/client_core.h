@@ -86,8 +86,10 @@ struct LockState {
   std::vector<std::shared_ptr<Lease>> leases;  // One per key while held. Used only on the loop.
   // Set by acquire() if the calling thread already holds a key through another Lock.
   bool self_deadlock = false;
+  // Set by acquire() if it gave the key back, because the calling thread had been displaced.
+  bool must_queue_again = false;
 
-  std::optional<std::string> ticket = {};  // Set while the owner is taking the lock over.
+  std::optional<std::string> ticket = {};  // Set in the temporary state of a take_over().
   int nesting = 0;                         // Number of nested lock() calls. Used only by the owner.
 
   std::mutex mutex;                                   // Guards the fields below.
@@ -95,6 +97,9 @@ struct LockState {
   std::uint64_t owner = 0;                            // this_thread(), kGuardOwner or 0.
   bool acquired = false;                              // False while the owner is still acquiring.
   std::string holder_id = {};                         // Of the first key. Valid while `acquired`.
+  // The owner that was still acquiring when a take_over() went ahead of it, or 0. Its call goes on,
+  // and it becomes the owner again at the unlock.
+  std::uint64_t displaced = 0;
   std::optional<FailedAttempt> last_failure = {};
   // The thread whose last release returned `unknown`, or 0. Cleared when that thread locks again.
   std::uint64_t unknown_release_thread = 0;
@@ -121,8 +126,9 @@ class ClientCore final : public Observer {
   bool acquire(const std::shared_ptr<LockState>& state, const LockOptions& options,
                const std::stop_token& stop, AttemptListener& listener, AcquireResult& result);
   bool find_holder(const std::string& key, Duration timeout, HolderResult& result);
-  bool release(const std::shared_ptr<LockState>& state, ReleaseOutcome& outcome);
+  bool release(const std::shared_ptr<LockState>& state, bool is_job_done, ReleaseOutcome& outcome);
   bool hand_over(const std::shared_ptr<LockState>& state, std::string& ticket);
+  bool move(const std::shared_ptr<LockState>& from, const std::shared_ptr<LockState>& to);
   bool extend(const std::shared_ptr<LockState>& state, bool& extended);
   // Returns true if `thread` holds any of `keys`.
   bool has_any(const std::vector<std::string>& keys, std::uint64_t thread);
@@ -141,12 +147,14 @@ class ClientCore final : public Observer {
   std::vector<std::string> warnings() const;
 
  private:
-  Task<void> acquire_leases(std::shared_ptr<LockState> state, LockOptions options,
-                            std::stop_token stop, AttemptListener& listener, AcquireResult& result);
+  Task<void> acquire_leases(std::shared_ptr<LockState> state, std::uint64_t thread,
+                            LockOptions options, std::stop_token stop, AttemptListener& listener,
+                            AcquireResult& result);
   void register_leases(const std::shared_ptr<LockState>& state,
                        std::vector<std::shared_ptr<Lease>> leases);
   Task<void> release_leases(std::shared_ptr<LockState> state, ReleaseOutcome& outcome);
   Task<void> hand_over_lease(std::shared_ptr<LockState> state, std::string& ticket);
+  Task<void> move_leases(std::shared_ptr<LockState> from, std::shared_ptr<LockState> to);
   void unregister_leases(LockState& state);
   Task<void> extend_leases(std::shared_ptr<LockState> state, bool& extended);
   using Held = std::unordered_multimap<std::string_view, std::shared_ptr<LockState>>;

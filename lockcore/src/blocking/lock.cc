@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <exception>
 #include <mutex>
 #include <optional>
 #include <string_view>
@@ -50,6 +51,7 @@ struct Outcome {
   AcquireOutcome outcome = AcquireOutcome::cancelled;
   std::string text = {};
   std::error_code code = {};  // The code for LockError. Unset on success.
+  TakeOverOutcome take_over = TakeOverOutcome::try_later;
 
   bool acquired() const noexcept { return outcome == AcquireOutcome::acquired; }
 };
@@ -101,6 +103,15 @@ bool holds_any(LockState& state, std::unique_lock<std::mutex>& lock) {
   return has_key;
 }
 
+// Requires state.mutex.
+void set_owner(LockState& state, std::uint64_t thread) {
+  state.owner = thread;
+  if (state.unknown_release_thread == thread) state.unknown_release_thread = 0;
+  state.holder_id.clear();
+  state.loss.reset();
+  state.lost = std::stop_source(std::nostopstate);
+}
+
 // Waits until this thread is the local owner of the Lock. Returns nothing if the caller must now
 // acquire the keys in Redis, and otherwise the final outcome. `lock` must hold state.mutex.
 std::optional<Outcome> enter(LockState& state, std::unique_lock<std::mutex>& lock,
@@ -128,10 +139,7 @@ std::optional<Outcome> enter(LockState& state, std::unique_lock<std::mutex>& loc
     state.last_failure.reset();
   }
   if (state.owner != 0) return closed_outcome();
-  state.owner = this_thread();
-  if (state.unknown_release_thread == state.owner) state.unknown_release_thread = 0;
-  state.loss.reset();
-  state.lost = std::stop_source(std::nostopstate);
+  set_owner(state, this_thread());
   return {};
 }
 
@@ -142,12 +150,24 @@ bool is_release_unknown(LockState& state) {
   return state.unknown_release_thread == this_thread();
 }
 
-// Gives up local ownership and wakes the next queued thread.
-void leave(LockState& state) {
-  const std::lock_guard lock(state.mutex);
+// Passes local ownership to a displaced thread or to the next queued one. Requires state.mutex.
+void pass_on(LockState& state) {
   state.owner = 0;
   state.acquired = false;
+  if (state.displaced != 0) set_owner(state, std::exchange(state.displaced, 0));
   if (!state.waiters.empty()) state.waiters.front()->notify_one();
+}
+
+// Gives up local ownership after the Lock was held.
+void leave(LockState& state) {
+  const std::lock_guard lock(state.mutex);
+  pass_on(state);
+}
+
+// Gives up local ownership after a failed acquire, unless a take_over() has it by now.
+void withdraw(LockState& state) {
+  const std::lock_guard lock(state.mutex);
+  if (std::exchange(state.displaced, 0) == 0) pass_on(state);
 }
 
 // Acquires the keys in Redis. The calling thread must be the local owner.
@@ -160,6 +180,7 @@ Outcome acquire(const std::shared_ptr<LockState>& state, const LockOptions& opti
   }
   if (result.outcome == AcquireOutcome::cancelled) return stopped_outcome();
   Outcome outcome{result.outcome, std::move(result.text)};
+  if (!state->self_deadlock) outcome.take_over = result.take_over;
   if (!outcome.acquired()) outcome.code = code_of(result.outcome);
   if (state->self_deadlock) {
     outcome.code = std::make_error_code(std::errc::resource_deadlock_would_occur);
@@ -173,32 +194,32 @@ std::int64_t fencing_token_of(const LockState& state, std::string_view key) noex
   return state.fencing_tokens[static_cast<std::size_t>(found - state.keys.begin())];
 }
 
-// Takes local ownership, then acquires the keys in Redis. Both steps share `options.wait`. With a
-// `ticket`, takes the key over instead.
+// Takes local ownership, then acquires the keys in Redis. Both steps share `options.wait`.
 Outcome enter_and_acquire(const std::shared_ptr<LockState>& state, LockOptions options,
-                          const std::stop_token& stop, std::optional<std::string> ticket = {}) {
+                          const std::stop_token& stop) {
   if (state->core->forked()) return forked_outcome();
   AcquireDeadline deadline(*state, options);
   std::unique_lock lock(state->mutex);
   std::optional<Outcome> outcome = enter(*state, lock, deadline, stop);
-  if (!outcome) {
+  while (!outcome) {
     lock.unlock();
     options.wait = deadline.wait_left();
     // `deadline` enforces this timeout across all queued threads.
     options.unavailable_timeout.reset();
-    state->ticket = std::move(ticket);
     try {
       outcome = acquire(state, options, stop, deadline);
     } catch (...) {  // Only a simulated client throws here.
-      leave(*state);
+      withdraw(*state);
       throw;
     }
-    if (!outcome->acquired()) leave(*state);
+    const bool must_queue_again = std::exchange(state->must_queue_again, false);
+    if (!outcome->acquired()) withdraw(*state);
     lock.lock();
     if (outcome->acquired()) {
       state->acquired = true;
       state->last_failure.reset();
     }
+    if (must_queue_again) outcome = enter(*state, lock, deadline, stop);
   }
   state->outcome = outcome->outcome;
   state->text = outcome->text;
@@ -228,9 +249,10 @@ bool unlock_nested(LockState& state) {
 
 // Releases the keys in Redis, then local ownership. Called by the owner, its guard or ~Lock.
 ReleaseOutcome release_leases(const std::shared_ptr<LockState>& state) {
-  state->valid_until = LockState::kReleased;
+  const bool was_lost = state->valid_until.exchange(LockState::kReleased) == LockState::kExpired;
+  const bool is_job_done = !was_lost && std::uncaught_exceptions() == 0;
   ReleaseOutcome outcome = ReleaseOutcome::unknown;
-  if (!state->core->release(state, outcome)) outcome = ReleaseOutcome::unknown;
+  if (!state->core->release(state, is_job_done, outcome)) outcome = ReleaseOutcome::unknown;
   for (auto& token : state->fencing_tokens) token = 0;
   if (outcome == ReleaseOutcome::unknown) {
     const std::lock_guard lock(state->mutex);
@@ -277,6 +299,42 @@ std::string hand_over_lease(const std::shared_ptr<LockState>& state) {
   state->fencing_tokens[0] = 0;
   leave(*state);
   return ticket;
+}
+
+// Makes this thread the holder of the Lock, ahead of any thread that is acquiring it. Returns the
+// failure if another holder, whose lease must have ended, does not unlock in time.
+std::optional<Outcome> enter_with_key(LockState& state, const AcquireDeadline& deadline) {
+  std::unique_lock lock(state.mutex);
+  if (state.acquired) {
+    if (owned_by_caller(state)) return self_deadlock("this thread already holds it");
+    QueuedThread queued(state, /*has_key=*/true);
+    if (!queued.await(lock, deadline, std::stop_token())) return queue_timeout_outcome(state);
+    if (state.acquired) return closed_outcome();
+  }
+  state.displaced = state.owner;
+  set_owner(state, this_thread());
+  state.acquired = true;
+  return {};
+}
+
+// Takes the key over in Redis first, and local ownership only then. The local owner may be waiting
+// for the key, which only this ticket can free.
+Outcome take_over_lease(const std::shared_ptr<LockState>& state, const LockOptions& options,
+                        std::string_view ticket) {
+  const AcquireDeadline deadline(*state, options);
+  const auto receiver = std::make_shared<LockState>(state->core, state->keys, options, false);
+  receiver->ticket = ticket;
+  Outcome outcome = enter_and_acquire(receiver, options, std::stop_token());
+  if (!outcome.acquired()) return outcome;
+
+  if (std::optional<Outcome> failure = enter_with_key(*state, deadline)) {
+    ReleaseOutcome ignored = ReleaseOutcome::unknown;
+    state->core->release(receiver, /*is_job_done=*/false, ignored);
+    return *std::move(failure);
+  }
+  if (state->core->move(receiver, state)) return outcome;
+  leave(*state);
+  return closed_outcome();
 }
 
 bool extend_leases(const std::shared_ptr<LockState>& state) {
@@ -406,12 +464,17 @@ std::string Lock::hand_over() {
   return hand_over_lease(state_);
 }
 
-bool Lock::take_over(std::string_view ticket) {
+TakeOverOutcome Lock::take_over(std::string_view ticket) {
   require_plain_lock(*state_);
+  if (state_->core->forked()) return forked_outcome().take_over;
   LockOptions options = state_->options;
   if (options.wait == Duration::zero()) options.wait = kDefaultUnavailableTimeout;
-  if (held()) options.wait = Duration::zero();  // No ticket is valid while this Lock has the key.
-  return enter_and_acquire(state_, options, std::stop_token(), std::string(ticket)).acquired();
+  const Outcome outcome = take_over_lease(state_, options, ticket);
+
+  const std::lock_guard lock(state_->mutex);
+  state_->outcome = outcome.outcome;
+  state_->text = outcome.text;
+  return outcome.take_over;
 }
 
 bool Lock::extend() {

@@ -53,7 +53,8 @@ QueuedThread::~QueuedThread() {
 }
 
 bool QueuedThread::can_proceed() const {
-  return state_.core->closed() || (state_.owner == 0 && state_.waiters.front() == &wakeup_);
+  if (state_.core->closed()) return true;
+  return has_key_ ? !state_.acquired : state_.owner == 0 && state_.waiters.front() == &wakeup_;
 }
 
 bool QueuedThread::await(std::unique_lock<std::mutex>& lock, const AcquireDeadline& deadline,

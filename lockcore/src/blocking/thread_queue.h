@@ -41,7 +41,11 @@ class AcquireDeadline final : public AttemptListener {
 // leaves early, for example by cancellation, the destructor passes its wakeup to the next thread.
 class QueuedThread {
  public:
-  explicit QueuedThread(LockState& state) : state_(state) { state_.waiters.push_back(&wakeup_); }
+  // A thread that `has_key` in Redis already waits only for a holder of the Lock, because the other
+  // threads cannot acquire it.
+  explicit QueuedThread(LockState& state, bool has_key = false) : state_(state), has_key_(has_key) {
+    state_.waiters.insert(has_key ? state_.waiters.begin() : state_.waiters.end(), &wakeup_);
+  }
   QueuedThread(const QueuedThread&) = delete;
   QueuedThread& operator=(const QueuedThread&) = delete;
   ~QueuedThread();
@@ -55,6 +59,7 @@ class QueuedThread {
   bool can_proceed() const;
 
   LockState& state_;
+  const bool has_key_;
   std::condition_variable wakeup_;
   bool finished_waiting_ = false;
 };

@@ -237,6 +237,25 @@ AcquireResult summarize(ClientContext& context, const AttemptResult& last) {
   return result;
 }
 
+// Sets what the receiver of a ticket must do, after `last` has ended its call.
+void judge_ticket(const AttemptResult& last, AcquireResult& result) {
+  const auto is_reported = [&last](std::int64_t code) {
+    return last.tally.count_if([code](const NodeReply& reply) { return reply.number == code; }) > 0;
+  };
+  result.take_over = TakeOverOutcome::try_later;
+  if (last.outcome == AcquireOutcome::acquired) {
+    result.take_over = TakeOverOutcome::acquired;
+  } else if (is_reported(kTicketUsed)) {
+    result.take_over = TakeOverOutcome::used;
+    result.text = "the ticket was used already";
+  } else if (is_reported(kTicketInUse)) {
+    result.text = "another receiver is using the ticket";
+  } else if (last.outcome == AcquireOutcome::taken) {
+    result.take_over = TakeOverOutcome::expired;
+    result.text = "the ticket has expired, or does not match the key and its fencing counter";
+  }
+}
+
 void emit_failure(ClientContext& context, std::uint64_t id, std::string_view key, Instant called,
                   const AcquireResult& result) {
   LockEvent failed{EventKind::acquire_failed, id, context.env().now(), key};
@@ -294,9 +313,7 @@ Task<KeySetResult> acquire_keys(std::shared_ptr<ClientContext> context, Keys key
                         : retry_loop(leases, called, std::move(stop), listener, blocked);
   const AttemptResult last = co_await attempts;
   result.summary = summarize(*context, last);
-  if (ticket != nullptr && last.outcome == AcquireOutcome::taken) {
-    result.summary.text = "the ticket was used already, has expired, or is for another key";
-  }
+  if (ticket != nullptr) judge_ticket(last, result.summary);
   const bool acquired = last.outcome == AcquireOutcome::acquired;
   if (!acquired && last.taken_key()) result.failed_key = leases[blocked]->key;
   for (const auto& lease : leases) {

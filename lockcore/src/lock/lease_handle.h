@@ -23,6 +23,8 @@ class LeaseHandle final : public Lease {
     lease_->start_hold_limits(bounds, now);
   }
 
+  void leave_ticket_unused() noexcept { lease_->leave_ticket_unused(); }
+
   bool held() override { return lease_->check_valid(); }
   Instant valid_until() const override { return lease_->valid_until(); }
   std::int64_t fencing_token() const override { return lease_->fencing_token(); }

@@ -48,7 +48,9 @@ void LeaseState::begin_attempt(Instant now) {
 
 void LeaseState::take_over(const Ticket& ticket) {
   previous_token_ = ticket.token;
-  fencing_token_ = ticket.fencing_token;
+  receipt_ = receipt_key(key, holder_id(ticket.token));
+  // Only a lock with fencing compares the number with the counter.
+  if (options.fencing) fencing_token_ = ticket.fencing_token;
 }
 
 void LeaseState::mark_acquired(Instant sent, Instant checked) noexcept {

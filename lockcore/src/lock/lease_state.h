@@ -65,6 +65,9 @@ class LeaseState {
   void take_over(const Ticket& ticket);
   bool is_taken_over() const noexcept { return !previous_token_.empty(); }
   const std::string& previous_token() const noexcept { return previous_token_; }
+  // Returns the key in which a release marks the ticket as used, or "" if it must not.
+  const std::string& receipt() const noexcept { return receipt_; }
+  void leave_ticket_unused() noexcept { receipt_.clear(); }
   // A lease is contended if its previous attempt found the lock taken.
   bool is_contended() const noexcept { return contended_; }
   void set_contended(bool contended) noexcept { contended_ = contended; }
@@ -158,6 +161,7 @@ class LeaseState {
   Instant max_hold_until_ = Instant::max();
   std::int64_t fencing_token_ = 0;
   std::string previous_token_;
+  std::string receipt_;
   std::string release_error_;
   std::optional<ReleaseOutcome> release_outcome_;
   std::optional<LossReason> loss_;

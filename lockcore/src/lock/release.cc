@@ -224,6 +224,28 @@ Task<Vote<Deletion>> vote_on_node(std::shared_ptr<LeaseState> lease, std::size_t
   co_return vote;
 }
 
+// Is not retried. If it fails, a later receiver of the ticket locks afresh, which loses no job.
+Task<void> write_receipt(std::shared_ptr<LeaseState> lease, std::size_t node, Command command) {
+  const std::shared_ptr<Link> link = lease->connections().release_link(node);
+  const Instant deadline = lease->env().now() + lease->resolved.request_timeout;
+  const Replication no_wait;
+  const LateReply ignore_late;
+  const std::uint64_t call_id = link->begin_call();
+  const WriteResult written = co_await write(*link->client, std::move(command), no_wait, deadline,
+                                             ignore_late, DuringDiscovery::send_in_order);
+  if (written.complete) link->end_call(call_id);
+  lease->connections().end_release();
+}
+
+// Marks the lease's ticket as used. The commands precede the deletions on their connections.
+void spawn_receipts(const std::shared_ptr<LeaseState>& lease) {
+  for (std::size_t node = 0; node < lease->node_count(); ++node) {
+    lease->connections().begin_release();
+    lease->env().spawn(write_receipt(lease, node, mark_ticket_used(lease->receipt())),
+                       ThreadRole::caller);
+  }
+}
+
 void emit_release_sent(const LeaseState& lease, Instant now, bool cleanup) {
   LockEvent sent = lease.token_event(LockEvent::Kind::release_sent, now);
   sent.cleanup = cleanup;
@@ -322,6 +344,7 @@ Task<ReleaseOutcome> release(std::shared_ptr<LeaseState> lease) {
     co_await Sleep(env, lease->min_hold_until());
   }
 
+  if (was_valid && !lease->receipt().empty()) spawn_receipts(lease);
   Tally<Deletion> tally = co_await delete_on_all(lease);
   Waiter::on_release(*lease);
   lease->connections().retire();

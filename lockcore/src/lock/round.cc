@@ -38,6 +38,7 @@ void update_script_cache(Link& link, Round::Kind kind, const CallResult& result)
 std::string required_access(const LeaseState& lease) {
   std::string text = " (the lock must be allowed to run scripts on the key '" + lease.key + "'";
   if (!lease.counter_key.empty()) text += " and on its fencing counter '" + lease.counter_key + "'";
+  if (!lease.receipt().empty()) text += " and on '" + lease.receipt() + "'";
   if (lease.uses_fencing_clock()) text += ", and to call TIME unless fencing_clock is false";
   return text + ")";
 }
@@ -77,7 +78,8 @@ Round::Round(std::shared_ptr<LeaseState> lease, Kind kind, Instant sent)
       token_(lease_->token().text()),
       round_(lease_->votes().round()),
       number_(lease_->fencing_token()),
-      number_text_(kind == Kind::write_back ? std::to_string(number_) : std::string()) {}
+      number_text_(kind == Kind::write_back || lease_->is_taken_over() ? std::to_string(number_)
+                                                                       : std::string()) {}
 
 ScriptCall Round::script_call(std::string_view renewed) const {
   if (kind_ == Kind::renewal) {
@@ -89,8 +91,8 @@ ScriptCall Round::script_call(std::string_view renewed) const {
   }
   if (lease_->is_taken_over()) {
     return {&kTakeOverScript,
-            {lease_->key},
-            {token_, lease_->previous_token(), lease_->resolved.ttl_ms}};
+            {lease_->key, lease_->receipt(), lease_->counter_key},
+            {token_, lease_->previous_token(), lease_->resolved.ttl_ms, number_text_}};
   }
   const auto id_prefix = std::string_view(token_).substr(0, AttemptToken::kIdDigits + 1);
   return {&kAcquireScript,
@@ -355,6 +357,7 @@ NodeReply Round::parse(WriteResult written) {
     }
   } else if (reply.is_nil() || (number && (reply.integer < 0 || kind_ == Round::Kind::attempt))) {
     answer.kind = ReplyKind::foreign;
+    answer.number = reply.integer;
   } else if (number) {
     answer.kind = ReplyKind::absent;
   }

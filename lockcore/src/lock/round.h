@@ -29,7 +29,7 @@ struct NodeReply {
     not_sent,        // The command was never sent.
   };
   Kind kind = Kind::unknown;
-  std::int64_t number = 0;    // For `yes`: the script's result.
+  std::int64_t number = 0;    // For `yes` and `foreign`: the script's result.
   std::size_t key_index = 0;  // For `foreign`: which of the attempt's keys is taken.
   int acknowledged = 0;
   std::string text = {};  // The reason for a failure other than `foreign` or `absent`.
@@ -104,7 +104,7 @@ class Round final : public LateListener,
   const Instant sent_;
   const std::string token_;    // A copy, because the lease's token changes with each attempt.
   const std::uint64_t round_;  // 0 for an acquire. Renewals count from 1.
-  const std::int64_t number_;  // The fencing token to write back.
+  const std::int64_t number_;  // The fencing token to write back, or to verify.
   const std::string number_text_;
   std::bitset<kMaxNodes> absent_ = {};  // Nodes that reported the key missing and await repair.
   bool open_ = true;

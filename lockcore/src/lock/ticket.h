@@ -23,7 +23,10 @@ struct Ticket {
     if (slash == text.npos) return std::nullopt;
     Ticket ticket{std::string(text.substr(0, slash))};
     std::from_chars(text.data() + slash + 1, text.data() + text.size(), ticket.fencing_token);
-    const bool is_own_token = holder_id(ticket.token) != ticket.token;
+    // Attempts count from 1. A lower number would match every key of the sender.
+    const std::string_view attempt =
+        std::string_view(ticket.token).substr(holder_id(ticket.token).size());
+    const bool is_own_token = attempt.size() > 1 && attempt[1] != '0';
     if (!is_own_token || ticket.fencing_token < 0 || ticket.text() != text) return std::nullopt;
     return ticket;
   }

@@ -125,15 +125,27 @@ return {ttl, ahead, was_missing}
 )lua",
                                "f5c0ad08052b832418c489d4aac1fa921e37f988"};
 
+// Job queues deliver a job again within minutes. Each further hour would cost one key per job.
+#define HOLDFAST_RECEIPT_TTL_MS "3600000"
+
 const Script kTakeOverScript = {HOLDFAST_READ_LOCK("1") R"lua(
+local receipt = redis.call('GET', KEYS[2])
+if receipt == 'used' then return -1 end
+if held and held ~= ARGV[1] and held:sub(1, 32) == receipt then return -2 end
 local function attempt(token) return tonumber(token:sub(34)) or 0 end
 local is_same_call = held and held:sub(1, 33) == ARGV[2]:sub(1, 33)
 local is_senders = is_same_call and attempt(held) >= attempt(ARGV[2])
 if not is_senders and held ~= ARGV[1] then return 0 end
+if is_senders and KEYS[3] and redis.call('GET', KEYS[3]) ~= ARGV[4] then return 0 end
+redis.call('SET', KEYS[2], ARGV[1]:sub(1, 32), 'PX', )lua" HOLDFAST_RECEIPT_TTL_MS R"lua()
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[3])
 return 1
 )lua",
-                                "a581530cf5a0e66212e25d9b3e2a6e35b2a09e99"};
+                                "e4d6e6c6eb2b22360d5420d1f6c72d1649935e56"};
+
+Command mark_ticket_used(std::string_view receipt) {
+  return {"SET", receipt, "used", "PX", HOLDFAST_RECEIPT_TTL_MS};
+}
 
 const Script kRaiseFenceScript = {HOLDFAST_STORE_TOKEN HOLDFAST_READ_LOCK("1") R"lua(
 if held ~= ARGV[1] then return held and -1 or 0 end
@@ -173,16 +185,20 @@ return held and {held, redis.call('PTTL', KEYS[1])} or {}
 #undef HOLDFAST_READ_LOCK
 #undef HOLDFAST_STORE_TOKEN
 #undef HOLDFAST_NEXT_TOKEN
+#undef HOLDFAST_RECEIPT_TTL_MS
 #undef HOLDFAST_IS_GONE
 #undef HOLDFAST_WAKE_NEXT
 
 std::string fence_key(std::string_view key) { return name_in_same_slot(key, ":fence"); }
 std::string queue_key(std::string_view key) { return name_in_same_slot(key, ":waiters"); }
+std::string receipt_key(std::string_view key, std::string_view sender_id) {
+  return name_in_same_slot(key, std::string(":ticket:").append(sender_id));
+}
 
 namespace {
 
 Command build(std::string_view verb, std::string_view script, const ScriptCall& call) {
-  constexpr std::array<std::string_view, 3> kCounts = {"0", "1", "2"};
+  constexpr std::array<std::string_view, 4> kCounts = {"0", "1", "2", "3"};
   std::size_t bytes = verb.size() + script.size() + 1;
   std::size_t keys = 0;
   for (auto key : call.keys) {

@@ -29,12 +29,18 @@ extern const Script kAcquireScript;
 // gives it a TTL. Without it, a script removes the TTL. A counter of 2^53 or more fails the script.
 inline constexpr std::string_view kUsesClock = "clock";
 
-// Replaces the previous owner's token, and resets the TTL. Returns 1 on success, also if it runs
-// twice, and 0 if the key is missing or holds another token. A later attempt number of that owner
-// comes from a repair, and counts. An earlier one does not: a delayed attempt can set the key after
-// the receiver has released it.
-// KEYS: lock. ARGV: token, the previous owner's token, TTL in ms.
+// Replaces the previous owner's token, resets the TTL, and notes the receiver in the ticket's
+// receipt. Returns 1 on success, also if it runs twice. Otherwise returns one of the values below,
+// or 0 if the key or the counter does not match. A later attempt number of the previous owner comes
+// from a repair, and counts. An earlier one does not: a delayed attempt can set the key after the
+// receiver has released it.
+// KEYS: lock, receipt, optional fencing counter.
+// ARGV: token, the previous owner's token, TTL in ms, the ticket's fencing token.
 extern const Script kTakeOverScript;
+inline constexpr std::int64_t kTicketUsed = -1;
+inline constexpr std::int64_t kTicketInUse = -2;
+// Returns the command after which kTakeOverScript returns kTicketUsed.
+Command mark_ticket_used(std::string_view receipt);
 
 // Resets the TTL if the key holds the token. Returns 1 on success, 0 if the key is missing, and -1
 // if it holds another token.
@@ -89,10 +95,13 @@ std::string fence_key(std::string_view key);
 // Returns the name of a lock's queue. It is named like fence_key(), but with ":waiters".
 std::string queue_key(std::string_view key);
 
+// Returns the name of the key that records what became of the ticket from the holder `sender_id`.
+std::string receipt_key(std::string_view key, std::string_view sender_id);
+
 // A script invocation. Empty keys and arguments are omitted. The strings must outlive the call.
 struct ScriptCall {
   const Script* script = nullptr;
-  std::array<std::string_view, 2> keys = {};
+  std::array<std::string_view, 3> keys = {};
   std::array<std::string_view, 4> arguments = {};
 };
 Command as_evalsha(const ScriptCall& call);

@@ -1,6 +1,7 @@
 // Tests LockGuard, and waits that a std::stop_token cancels.
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
 #include <future>
 #include <optional>
@@ -115,6 +116,33 @@ TEST_F(StopTokens, ThatAreAlreadyStoppedPreventTheAttempt) {
   source.request_stop();
   EXPECT_FALSE(LockGuard(lock, source.get_token()));
   EXPECT_FALSE(exists("k"));
+}
+
+TEST_F(Guards, TicketPassesThreadsThatWaitForTheSameLock) {
+  Client handler({.nodes = {redis.address()}});
+  LockOptions options = relaxed_options();
+  options.fencing = true;
+  Lock sent(handler, "order", options), shared(*client, "order", options);
+  std::atomic<int> inside = 0;
+  const auto work = [&] {
+    EXPECT_EQ(++inside, 1);
+    std::this_thread::sleep_for(1ms);
+    EXPECT_TRUE(shared.held());
+    --inside;
+    shared.unlock();
+    std::this_thread::sleep_for(2ms);
+  };
+  const auto compete = [&](const std::stop_token& stop) {
+    while (shared.lock(stop)) work();
+  };
+
+  const std::jthread one(compete), two(compete);
+  for (int i = 0; i < 100; ++i) {
+    const std::string ticket = LockGuard(sent).hand_over();
+    ASSERT_EQ(shared.take_over(ticket), TakeOverOutcome::acquired) << shared.last_text();
+    work();
+    EXPECT_EQ(shared.take_over(ticket), TakeOverOutcome::used);
+  }
 }
 
 }  // namespace

@@ -105,7 +105,7 @@ TEST(AcquireScript, OverwritesOnlyItsOwnEarlierAttempts) {
 TEST(TakeOverScript, AcceptsARepairedKeyButNoEarlierAttempt) {
   const std::string id(32, 'a'), prefix = id + ":";
   const std::string early = id + ":1", ticket = id + ":2", repaired = id + ":10";
-  const ScriptCall take_over = {&kTakeOverScript, {kLock}, {"b:1", ticket, "10000"}};
+  const ScriptCall take_over = {&kTakeOverScript, {kLock, "receipt"}, {"b:1", ticket, "10000"}};
   const std::vector<ScriptCall> calls = {take_over, acquire(early, prefix),
                                          take_over, acquire(repaired, prefix),
                                          take_over, take_over};

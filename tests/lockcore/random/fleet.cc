@@ -134,6 +134,8 @@ struct HandOver {
   std::string ticket = {};
   std::int64_t fencing_token = 0;
   int receivers = 0;
+  int undecided = 0;  // Receivers that have not yet got another answer than `try_later`.
+  bool is_job_done = false;
   std::vector<std::pair<Env*, std::shared_ptr<Lease>>> leases = {};
   std::string error = {};
 
@@ -168,13 +170,24 @@ Task<void> receive_lock(Env& env, LockClient& client, HandOver& shared, Duration
   co_await sleep_for(env, delay);
   const std::string key = kFleetKey;
   const std::stop_token never;
-  const AcquireResult result = co_await client.take_over(key, shared.ticket, shared.options, never);
+  AcquireResult result;
+  ++shared.undecided;
+  for (;;) {
+    result = co_await client.take_over(key, shared.ticket, shared.options, never);
+    if (result.take_over != TakeOverOutcome::try_later) break;
+    co_await sleep_for(env, 200ms);
+  }
+  --shared.undecided;
+  if (result.take_over == TakeOverOutcome::used && !shared.is_job_done) {
+    shared.error = "a job was skipped that nobody had done";
+  }
   if (!result.lease) co_return;
 
   shared.add(env, result.lease);
   if (++shared.receivers > 1) shared.error = "the ticket was accepted twice";
   if (result.lease->fencing_token() != shared.fencing_token) shared.error = "the token changed";
   co_await sleep_for(env, 300ms);
+  shared.is_job_done = true;
   co_await result.lease->release();
 }
 
@@ -362,6 +375,26 @@ std::string check_queue_against_polling(std::uint64_t seed) {
   return {};
 }
 
+std::string check_split_hand_over(std::uint64_t seed) {
+  HandOver shared;
+  Fleet fleet(3, 3, seed);
+  fleet.world.server(3).crash(sim::CrashKind::kill);
+  fleet.start(1, [&](Env& env, LockClient& client) { return send_lock(env, client, shared); });
+  for (const NodeId slow : {NodeId{1}, NodeId{2}}) {
+    const auto receiver = static_cast<ActorId>(1 + slow);
+    fleet.world.delay(receiver, slow, sim::Direction::to_server, 20ms);
+    fleet.start(receiver, [&](Env& env, LockClient& client) {
+      return receive_lock(env, client, shared, 0s);
+    });
+  }
+  fleet.run(20s);
+
+  shared.leases.clear();
+  if (shared.ticket.empty() || shared.receivers > 0) return "the vote was not split";
+  if (shared.undecided > 0) return "a receiver was still told to try later";
+  return shared.error;
+}
+
 std::string check_hand_over(std::uint64_t seed) {
   constexpr std::size_t kClients = 4;
   sim::Random random(seed, sim::Purpose::faults);
@@ -379,9 +412,11 @@ std::string check_hand_over(std::uint64_t seed) {
   }
   const std::uint64_t faults = random.below(4) == 0 ? 0 : 1 + random.below(6);
   for (std::uint64_t i = 0; i < faults; ++i) add_random_fault(fleet, random, servers, kClients);
-  fleet.run(12s);
+  fleet.run(20s);
 
   shared.leases.clear();
+  if (shared.undecided > 0) return "a receiver was still told to try later";
+  if (!fleet.undeclared_key.empty()) return "KEYS lacked " + fleet.undeclared_key;
   if (shared.error.empty() && faults == 0 && shared.receivers == 0)
     return "no receiver got the lock";
   return shared.error;

@@ -21,7 +21,12 @@ std::string check_queue_against_polling(std::uint64_t seed);
 
 // A lock is handed over while a rival wants it, and the ticket arrives at two receivers. Three
 // quarters of the seeds add random faults. No two leases may be valid at once, and at most one
-// receiver may succeed, with the sender's fencing token. Without faults, one must.
+// receiver may succeed, with the sender's fencing token. Without faults, one must. Each receiver
+// must get a final answer, which is `used` only if the job is done.
 std::string check_hand_over(std::uint64_t seed);
+
+// One of three servers is down, and two receivers of a ticket each take one of the others. In the
+// end, both must be told to lock afresh.
+std::string check_split_hand_over(std::uint64_t seed);
 
 }  // namespace holdfast::random

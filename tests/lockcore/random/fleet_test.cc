@@ -24,5 +24,11 @@ TEST(FleetRuns, TicketThatArrivesTwiceGivesOneHolder) {
   for (std::uint64_t seed = 1; seed <= 500; ++seed) EXPECT_EQ(check_hand_over(seed), "") << seed;
 }
 
+TEST(FleetRuns, TicketThatSplitsTheVoteLosesNoJob) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    EXPECT_EQ(check_split_hand_over(seed), "") << seed;
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::random

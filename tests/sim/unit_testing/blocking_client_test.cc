@@ -220,47 +220,6 @@ TEST_F(BlockingClient, ReleaseIsRetriedWhileItsKeyCanExist) {
   EXPECT_TRUE(lock.try_lock()) << lock.last_text();
 }
 
-TEST_F(BlockingClient, ReceiverOfATicketGetsANewLeaseAndTheSameToken) {
-  Client worker = redis.make_client();
-  Lock sender(client, "stock", {.fencing = true}), receiver(worker, "stock", {.fencing = true});
-  LockGuard guard(sender);
-  const std::int64_t token = guard.fencing_token();
-  const std::string ticket = guard.hand_over();
-  EXPECT_FALSE(guard || sender.held());
-  EXPECT_THROW(sender.extend(), LockError);
-  EXPECT_FALSE(sender.try_lock());
-
-  redis.advance(25s);
-  ASSERT_TRUE(receiver.take_over(ticket)) << receiver.last_text();
-  EXPECT_EQ(receiver.fencing_token(), token);
-  EXPECT_GT(receiver.valid_for(), 29s);
-  EXPECT_FALSE(sender.take_over(ticket));
-  redis.advance(60s);
-  EXPECT_EQ(receiver.release(), ReleaseOutcome::released);
-  EXPECT_FALSE(receiver.take_over(ticket));
-  EXPECT_EQ(receiver.last_outcome(), AcquireOutcome::taken);
-}
-
-TEST_F(BlockingClient, HandOverRejectsMisuse) {
-  EXPECT_THROW(static_cast<void>(lock.hand_over()), LockError);
-  EXPECT_THROW(static_cast<void>(Lock::recursive(client, "job").take_over("")), LockError);
-  lock.lock();
-  const std::string ticket = lock.hand_over();
-  for (const std::string& bad :
-       {std::string(), std::string("job"), ticket + "\n", ticket.substr(1)}) {
-    EXPECT_FALSE(lock.take_over(bad));
-    EXPECT_EQ(lock.last_outcome(), AcquireOutcome::invalid) << bad;
-  }
-  EXPECT_FALSE(Lock(client, "job", {.fencing = true}).take_over(ticket));
-  EXPECT_FALSE(Lock(client, "other").take_over(ticket));
-
-  ASSERT_TRUE(lock.take_over(ticket));
-  redis.pause(client, 60s);
-  redis.advance(60s);
-  EXPECT_THROW(static_cast<void>(lock.hand_over()), LockError);
-  EXPECT_TRUE(lock.try_lock());
-}
-
 TEST_F(BlockingClient, NewClientInheritsNoFault) {
   for (int i = 0; i < 250; ++i) {
     Client one = redis.make_client();

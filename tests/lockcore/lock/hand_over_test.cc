@@ -1,0 +1,191 @@
+// Tests passing a blocking Lock to another process, on a FakeRedis.
+#include <gtest/gtest.h>
+
+#include <stdexcept>
+
+#include <holdfast/lock.h>
+
+#include "sim/fake_redis.h"
+#include "tests/support/documented_example.h"
+
+namespace holdfast::hand_over_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+// [worker]
+// Returns false if the job queue must deliver the job again later.
+bool handle(holdfast::Lock& lock, const std::string& ticket, const std::function<void()>& job) {
+  using enum holdfast::TakeOverOutcome;
+  const holdfast::TakeOverOutcome outcome = lock.take_over(ticket);
+  if (outcome == used) return true;        // Another worker has finished the job.
+  if (outcome == try_later) return false;  // Another worker is running it, or Redis is down.
+  // A ticket that has expired or is invalid gives no lock, so lock afresh.
+  if (outcome != acquired && !lock.try_lock_for(10s)) return false;
+
+  const holdfast::LockGuard guard(lock, std::adopt_lock);
+  job();
+  return true;
+}
+// [worker]
+
+struct HandOver : testing::Test {
+  std::string new_ticket() { return LockGuard(sender).hand_over(); }
+  bool deliver(const std::string& ticket) {
+    return handle(receiver, ticket, [this] { ++runs; });
+  }
+
+  sim::FakeRedis redis;
+  Client client = redis.make_client(), worker = redis.make_client();
+  Lock sender{client, "stock", {.fencing = true}}, receiver{worker, "stock", {.fencing = true}};
+  int runs = 0;
+};
+
+TEST_F(HandOver, GuideShowsTheExample) {
+  test::expect_documented("lockcore/README.md", "tests/lockcore/lock/hand_over_test.cc", "worker");
+}
+
+TEST_F(HandOver, ReceiverOfATicketGetsANewLeaseAndTheSameToken) {
+  LockGuard guard(sender);
+  const std::int64_t token = guard.fencing_token();
+  const std::string ticket = guard.hand_over();
+  EXPECT_FALSE(guard || sender.held());
+  EXPECT_THROW(sender.extend(), LockError);
+  EXPECT_FALSE(sender.try_lock());
+
+  redis.advance(25s);
+  ASSERT_EQ(receiver.take_over(ticket), TakeOverOutcome::acquired) << receiver.last_text();
+  EXPECT_EQ(receiver.fencing_token(), token);
+  EXPECT_GT(receiver.valid_for(), 29s);
+  EXPECT_EQ(sender.take_over(ticket), TakeOverOutcome::try_later);
+  redis.advance(60s);
+  EXPECT_EQ(receiver.release(), ReleaseOutcome::released);
+  EXPECT_EQ(receiver.take_over(ticket), TakeOverOutcome::used);
+  EXPECT_EQ(receiver.last_outcome(), AcquireOutcome::taken);
+}
+
+TEST_F(HandOver, RejectsMisuse) {
+  Lock lock(client, "job");
+  EXPECT_THROW(static_cast<void>(lock.hand_over()), LockError);
+  EXPECT_THROW(static_cast<void>(Lock::recursive(client, "job").take_over("")), LockError);
+  lock.lock();
+  const std::string ticket = lock.hand_over();
+  const std::string id = ticket.substr(0, 32);
+  for (const std::string& bad : {std::string(), std::string("job"), ticket + "\n", ticket.substr(1),
+                                 id + ":/0", id + ":0/0"}) {
+    EXPECT_EQ(lock.take_over(bad), TakeOverOutcome::invalid);
+    EXPECT_EQ(lock.last_outcome(), AcquireOutcome::invalid) << bad;
+  }
+  EXPECT_EQ(Lock(client, "job", {.fencing = true}).take_over(ticket), TakeOverOutcome::invalid);
+  EXPECT_EQ(Lock(client, "other").take_over(ticket), TakeOverOutcome::expired);
+
+  ASSERT_EQ(lock.take_over(ticket), TakeOverOutcome::acquired);
+  redis.pause(client, 60s);
+  redis.advance(60s);
+  EXPECT_THROW(static_cast<void>(lock.hand_over()), LockError);
+  EXPECT_TRUE(lock.try_lock());
+}
+
+TEST_F(HandOver, FinishedJobIsSkippedAndLateJobRuns) {
+  const std::string first = new_ticket();
+  EXPECT_TRUE(deliver(first));
+  const std::string second = new_ticket();
+  redis.advance(31s);
+  EXPECT_TRUE(deliver(first));
+  EXPECT_EQ(runs, 1);
+  EXPECT_TRUE(deliver(second));
+  EXPECT_EQ(runs, 2);
+
+  redis.advance(25h);
+  EXPECT_TRUE(redis.call({"KEYS", "*"}).elements.empty());
+}
+
+// The server executes the take-over after the worker has given up.
+TEST_F(HandOver, JobRunsAfterAnOutage) {
+  const std::string ticket = new_ticket();
+  EXPECT_FALSE(receiver.try_lock());
+  redis.server().pause();
+  EXPECT_FALSE(deliver(ticket));
+  redis.server().resume();
+  redis.advance(1s);
+  EXPECT_TRUE(deliver(ticket));
+  EXPECT_EQ(runs, 1);
+}
+
+TEST_F(HandOver, JobRunsAgainIfItsWorkerLostTheLease) {
+  const std::string ticket = new_ticket();
+  ASSERT_EQ(sender.take_over(ticket), TakeOverOutcome::acquired);
+  redis.pause(client, 40s);
+  EXPECT_FALSE(deliver(ticket));
+  redis.advance(40s);
+  sender.unlock();
+  EXPECT_TRUE(deliver(ticket));
+  EXPECT_EQ(runs, 1);
+}
+
+TEST_F(HandOver, JobRunsAgainAfterAnException) {
+  const std::string ticket = new_ticket();
+  EXPECT_THROW(handle(receiver, ticket, [] { throw std::range_error("job"); }), std::range_error);
+  EXPECT_TRUE(deliver(ticket));
+  EXPECT_EQ(runs, 1);
+}
+
+TEST_F(HandOver, AlteredFencingTokenIsNeverAdopted) {
+  const std::string ticket = new_ticket();
+  EXPECT_EQ(receiver.take_over(ticket + "0"), TakeOverOutcome::expired);
+  EXPECT_EQ(receiver.take_over(ticket.substr(0, ticket.size() - 1)), TakeOverOutcome::expired);
+  Lock unfenced(worker, "stock");
+  EXPECT_EQ(unfenced.take_over(ticket + "0"), TakeOverOutcome::acquired);
+  EXPECT_EQ(unfenced.fencing_token(), 0);
+}
+
+// A ticket arrives after a second, while the test waits for the same Lock.
+struct HandOverPastWaiter : HandOver {
+  void SetUp() override {
+    redis.after(1s, [this, ticket = new_ticket()] {
+      ASSERT_EQ(receiver.take_over(ticket), TakeOverOutcome::acquired) << receiver.last_text();
+      EXPECT_LT(redis.elapsed(), 1100ms);
+      guard = LockGuard(receiver, std::adopt_lock);
+    });
+  }
+
+  LockGuard guard;
+};
+
+TEST_F(HandOverPastWaiter, WaiterGetsTheLockNext) {
+  redis.after(3s, [&] { guard.release(); });
+  ASSERT_TRUE(receiver.try_lock_for(10s));
+  EXPECT_EQ(redis.elapsed() / 1s, 3);
+  EXPECT_EQ(receiver.release(), ReleaseOutcome::released);
+}
+
+TEST_F(HandOverPastWaiter, WaiterThatGivesUpLeavesTheReceiverItsLock) {
+  EXPECT_FALSE(receiver.try_lock_for(2s));
+  EXPECT_NE(receiver.holder_id(), "");
+  EXPECT_EQ(guard.release(), ReleaseOutcome::released);
+  EXPECT_TRUE(receiver.try_lock());
+}
+
+TEST_F(HandOverPastWaiter, WaiterStaysOutUntilAReceiverWithoutKeyUnlocks) {
+  redis.after(2s, [&] { redis.call({"DEL", "stock"}); });
+  redis.after(15s, [&] { guard.release(); });
+  ASSERT_TRUE(receiver.try_lock_for(20s));
+  EXPECT_EQ(redis.elapsed() / 1s, 15);
+  EXPECT_FALSE(receiver.lost().stop_requested());
+}
+
+TEST_F(HandOver, ReceiverWaitsForALocalHolderWhoseKeyIsLost) {
+  LockGuard stale(receiver);
+  redis.call({"DEL", "stock"});
+  const std::string first = new_ticket();
+  EXPECT_FALSE(deliver(first));
+
+  redis.after(1s, [&] { stale.release(); });
+  EXPECT_EQ(receiver.take_over(new_ticket()), TakeOverOutcome::acquired);
+  EXPECT_FALSE(stale);
+  receiver.unlock();
+  EXPECT_EQ(receiver.take_over(first), TakeOverOutcome::expired);
+}
+
+}  // namespace
+}  // namespace holdfast::hand_over_test
