@@ -340,5 +340,18 @@ TEST(Waiting, FreeButIneligibleNodesCauseNoBusyLoop) {
   EXPECT_LE(fixture.a.count(Kind::attempt_sent), 13u);  // At most two attempts per retry interval.
 }
 
+TEST(Waiting, HolderOnABareMajorityCausesNoBusyLoop) {
+  LockFixture fixture(3);
+  for (const history::NodeId node : {kN1, kN2}) {
+    sim::RedisServer& server = fixture.world.server(node);
+    server.receive(server.open_session(9), Command{"SET", kLock, "other", "PX", "60000"});
+  }
+  fixture.world.delay(kB, kN1, Direction::to_server, 5ms);  // B always hears of the free n3.
+  fixture.start_client(fixture.a, waiter(0s, Wake::publish, 1s));
+  fixture.start_client(fixture.b, waiter(100ms, Wake::publish, 1s));
+  fixture.run(10s);
+  EXPECT_LE(fixture.b.count(Kind::attempt_sent), 13u);
+}
+
 }  // namespace
 }  // namespace holdfast::test
