@@ -67,7 +67,8 @@ struct UsePlan {
   bool check_held = false;           // Sample held() every 100 ms while working.
   bool release = true;
   int times = 1;
-  bool warm = false;  // Open the shared connections in advance.
+  bool warm = false;     // Open the shared connections in advance.
+  Duration linger = 0s;  // How long the LockClient lives on after the last iteration.
   std::stop_token stop = {};
 };
 struct Use {
@@ -344,6 +345,7 @@ inline Task<void> LockFixture::use_lock(Env& env, LockFixture& fixture, Client& 
     use.released_at = fixture.now();
     co_await rest(env, plan.pause);
   }
+  co_await rest(env, plan.linger);
 }
 
 inline void LockFixture::command_executed(const Key& key, const Command& command, bool changed) {

@@ -48,6 +48,7 @@ TEST(Release, CleanupBehindWaitSurvivesLongPartition) {
   plan.options.replicas = 1;
   plan.times = 2;
   plan.pause = 1s;  // The second acquire reuses the connection.
+  plan.linger = 1min;
   fixture.start_client(fixture.a, plan);
   fixture.at(500ms, [&fixture] {
     fixture.world.partition(kA, 1, Direction::both, PartitionMode::buffer);

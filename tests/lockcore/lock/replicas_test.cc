@@ -138,6 +138,7 @@ TEST(Replicas, ConnectionsToPausedNodeAreBounded) {
   plan.options.request_timeout = 50ms;
   plan.options.retry = 1ms;
   plan.times = 500;
+  plan.linger = 1min;
   fixture.start_client(fixture.a, plan);
   fixture.at(1ms, [&] { fixture.world.server(kN1).pause(); });
   fixture.at(40s, [&] { fixture.world.server(kN1).resume(); });
