@@ -49,6 +49,13 @@ bool is_timeout(AcquireOutcome outcome, Duration elapsed, Duration request_timeo
          (outcome == AcquireOutcome::unreachable && elapsed >= request_timeout / 2);
 }
 
+// Returns true if a node of a take-over's quorum has the ticket's fencing token as its counter. One
+// must, because the sender wrote its token to a quorum. The counters of the others can be higher.
+bool confirms_fencing_token(const Tally<NodeReply>& tally) {
+  return std::ranges::any_of(
+      tally.votes, [](const auto& vote) { return vote && vote->yes && vote->value.number == 1; });
+}
+
 // Makes one attempt to acquire all `leases`. Waits for at most one request timeout to set the keys,
 // and for at most one more if it must write the fencing token back to several nodes.
 Task<AttemptResult> attempt(const LeaseStates& leases) {
@@ -77,7 +84,9 @@ Task<AttemptResult> attempt(const LeaseStates& leases) {
   }
 
   // 4. Read the clock again. The attempt succeeds if enough validity remains.
-  if (result.tally.reached()) {
+  if (result.tally.reached() && first->is_taken_over() && !confirms_fencing_token(result.tally)) {
+    result.outcome = AcquireOutcome::taken;
+  } else if (result.tally.reached()) {
     const Instant counted = env.now();
     for (const auto& lease : leases) lease->emit(lease->event(EventKind::quorum_counted, counted));
     co_await HitFailpoint(env, Failpoint::quorum_counted);

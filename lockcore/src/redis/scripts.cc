@@ -136,12 +136,13 @@ local function attempt(token) return tonumber(token:sub(34)) or 0 end
 local is_same_call = held and held:sub(1, 33) == ARGV[2]:sub(1, 33)
 local is_senders = is_same_call and attempt(held) >= attempt(ARGV[2])
 if not is_senders and held ~= ARGV[1] then return 0 end
-if is_senders and KEYS[3] and redis.call('GET', KEYS[3]) ~= ARGV[4] then return 0 end
+local excess = KEYS[3] and (tonumber(redis.call('GET', KEYS[3])) or 0) - ARGV[4] or 0
+if excess < 0 then return 0 end
 redis.call('SET', KEYS[2], ARGV[1]:sub(1, 32), 'PX', )lua" HOLDFAST_RECEIPT_TTL_MS R"lua()
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[3])
-return 1
+return excess == 0 and 1 or 2
 )lua",
-                                "e4d6e6c6eb2b22360d5420d1f6c72d1649935e56"};
+                                "a74ddb84d6c4a10390d83976af53e176e24b5a49"};
 
 Command mark_ticket_used(std::string_view receipt) {
   return {"SET", receipt, "used", "PX", HOLDFAST_RECEIPT_TTL_MS};

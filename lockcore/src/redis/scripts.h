@@ -30,10 +30,10 @@ extern const Script kAcquireScript;
 inline constexpr std::string_view kUsesClock = "clock";
 
 // Replaces the previous owner's token, resets the TTL, and notes the receiver in the ticket's
-// receipt. Returns 1 on success, also if it runs twice. Otherwise returns one of the values below,
-// or 0 if the key or the counter does not match. A later attempt number of the previous owner comes
-// from a repair, and counts. An earlier one does not: a delayed attempt can set the key after the
-// receiver has released it.
+// receipt. On success, also if it runs twice, returns 1, or 2 if the counter is above the ticket's
+// fencing token. Otherwise returns one of the values below, or 0 if the key does not match or the
+// counter is lower. A later attempt number of the previous owner comes from a repair, and counts.
+// An earlier one does not: a delayed attempt can set the key after the receiver has released it.
 // KEYS: lock, receipt, optional fencing counter.
 // ARGV: token, the previous owner's token, TTL in ms, the ticket's fencing token.
 extern const Script kTakeOverScript;

@@ -133,10 +133,14 @@ TEST_F(HandOver, JobRunsAgainAfterAnException) {
 TEST_F(HandOver, AlteredFencingTokenIsNeverAdopted) {
   const std::string ticket = new_ticket();
   EXPECT_EQ(receiver.take_over(ticket + "0"), TakeOverOutcome::expired);
-  EXPECT_EQ(receiver.take_over(ticket.substr(0, ticket.size() - 1)), TakeOverOutcome::expired);
   Lock unfenced(worker, "stock");
   EXPECT_EQ(unfenced.take_over(ticket + "0"), TakeOverOutcome::acquired);
   EXPECT_EQ(unfenced.fencing_token(), 0);
+  unfenced.unlock();
+
+  std::string truncated = new_ticket();
+  truncated.pop_back();
+  EXPECT_EQ(receiver.take_over(truncated), TakeOverOutcome::expired);
 }
 
 // A ticket arrives after a second, while the test waits for the same Lock.
