@@ -8,7 +8,7 @@ namespace holdfast {
 
 void ClientContext::warn_of_denied_queue(std::size_t node) {
   warn(endpoints_[node].name +
-       " denies the queue of waiters, so they poll; allow LPOS, LINDEX, LPUSH, "
+       " denies the queue of waiters, so they poll; allow LPOS, LPUSH, "
        "RPUSH, LPOP and LREM on the keys that start with a lock's name");
 }
 

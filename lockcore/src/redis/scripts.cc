@@ -46,16 +46,14 @@ namespace holdfast {
   "  return store_token(counter, redis.call('INCR', counter), uses_clock, true)\n" \
   "end\n"
 
-// Lua that is true if a waiter that has died or given up has left this channel. PUBLISH would also
-// count the subscribers of patterns.
-#define HOLDFAST_IS_GONE(channel) "redis.pcall('PUBSUB', 'NUMSUB', " channel ")[2] == 0"
-
 // Lua that wakes the first live waiter in the queue, and returns like kPublishingReleaseScript.
+// A waiter that has died or given up has left its channel. PUBLISH cannot tell, because it also
+// counts the subscribers of patterns.
 #define HOLDFAST_WAKE_NEXT \
   "while true do\n" \
   "  local waiter = redis.pcall('LPOP', KEYS[2])\n" \
   "  if type(waiter) ~= 'string' then return 1 end\n" \
-  "  if not (" HOLDFAST_IS_GONE("waiter") ") then\n" \
+  "  if redis.pcall('PUBSUB', 'NUMSUB', waiter)[2] ~= 0 then\n" \
   "    return type(redis.pcall('PUBLISH', waiter, '')) == 'number' and 2 or 3\n" \
   "  end\n" \
   "end"
@@ -95,13 +93,13 @@ const Script kPublishingReleaseScript = {HOLDFAST_READ_LOCK("1") R"lua(
 if held ~= ARGV[1] then return held and held:sub(1, 32) ~= ARGV[1]:sub(1, 32) and -1 or 0 end
 redis.call('DEL', KEYS[1])
 )lua" HOLDFAST_WAKE_NEXT,
-                                         "30ce14fd416ed839ecc57e26687cde4002d2c99f"};
+                                         "48f85c04fc7352bf79c82499b73b9b0d90d17fae"};
 
 const Script kDequeueScript = {
     R"lua(if redis.pcall('LREM', KEYS[2], 1, ARGV[1]) == 1 then return 0 end
 if redis.call('PTTL', KEYS[1]) ~= -2 then return 0 end
 )lua" HOLDFAST_WAKE_NEXT,
-    "2425d7b21b68e934b2f96456752361a7adc9acbe"};
+    "9cd0ef2c1e4f2f1360fc0705a258d413b587fd40"};
 
 // The queue expires an hour after it was created, so that nothing stays for ever if all its waiters
 // die. Those that are alive then join a new one at their next attempt.
@@ -117,13 +115,9 @@ if not ahead then
   if type(ahead) == 'number' then ahead = ARGV[2] == 'front' and 0 or ahead - 1 end
 end
 if type(ahead) == 'table' then return {ttl, 0, ahead.err} end
-while ahead > 0 and )lua" HOLDFAST_IS_GONE("redis.call('LINDEX', queue, 0)") R"lua( do
-  redis.call('LPOP', queue)
-  ahead = ahead - 1
-end
 return {ttl, ahead, was_missing}
 )lua",
-                               "f5c0ad08052b832418c489d4aac1fa921e37f988"};
+                               "cb13c5bcc27733019c9dff025fc090946abd0c70"};
 
 // Job queues deliver a job again within minutes. Each further hour would cost one key per job.
 #define HOLDFAST_RECEIPT_TTL_MS "3600000"
@@ -187,7 +181,6 @@ return held and {held, redis.call('PTTL', KEYS[1])} or {}
 #undef HOLDFAST_STORE_TOKEN
 #undef HOLDFAST_NEXT_TOKEN
 #undef HOLDFAST_RECEIPT_TTL_MS
-#undef HOLDFAST_IS_GONE
 #undef HOLDFAST_WAKE_NEXT
 
 std::string fence_key(std::string_view key) { return name_in_same_slot(key, ":fence"); }
