@@ -30,7 +30,7 @@ class FakeRedis {
  public:
   static constexpr std::string_view kName = "redis";  // Connect with Endpoint{kName}.
 
-  explicit FakeRedis(RedisVersion version = RedisVersion::redis_7_0);
+  explicit FakeRedis(RedisVersion version = kDefaultVersion);
   explicit FakeRedis(const ServerOptions& options);  // Its `name` and `node` are replaced.
   ~FakeRedis();
   FakeRedis(const FakeRedis&) = delete;

@@ -13,27 +13,26 @@ namespace redis {
 struct ClusterLayout;
 }
 
-enum class Persistence : std::uint8_t { none, rdb, aof_no, aof_everysec, aof_always };
 // A kill keeps the data written to the OS. A power loss keeps only the data that was fsynced.
 enum class CrashKind : std::uint8_t { kill, power_loss };
 
 struct ServerOptions {
   std::string name;  // The node's name in the scenario file.
   history::NodeId node = 0;
-  Persistence persistence = Persistence::none;
+  Persistence persistence = kDefaultPersistence;
   // The `save` setting for Persistence::rdb. The default is that of Redis.
   std::string_view save_points = "3600 1 300 100 60 10000";
   int hz = 10;
-  RedisVersion version = RedisVersion::redis_7_0;
+  RedisVersion version = kDefaultVersion;
   std::uint16_t port = 6379;
   std::shared_ptr<const redis::ClusterLayout> cluster = {};  // Null for a standalone server.
   std::uint64_t seed = 0;                                    // Seeds the server's random choices.
   std::string host = {};  // The host name that others connect to; defaults to `name`.
   redis::SentinelOptions sentinel = {};  // Makes this process a Sentinel if it lists a master.
-  std::chrono::seconds diskless_sync_delay{5};  // repl-diskless-sync-delay
-  bool load_truncated = true;                   // aof-load-truncated
+  std::chrono::seconds diskless_sync_delay = kDefaultDisklessSyncDelay;  // repl-diskless-sync-delay
+  bool load_truncated = true;                                            // aof-load-truncated
   int min_replicas_to_write = 0;
-  std::chrono::seconds min_replicas_max_lag{10};
+  std::chrono::seconds min_replicas_max_lag = kDefaultMinReplicasMaxLag;
   // Also charges time for a script's allocations, so that one script cannot stall other servers.
   // Allocation depends on earlier runs, so leave this off for runs that must be reproducible.
   bool in_real_time = false;

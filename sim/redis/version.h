@@ -1,23 +1,13 @@
-// The Redis and Valkey versions that can be simulated, and the differences that affect locks.
+// The differences between the simulated versions of Redis and Valkey that affect locks.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
 
-namespace holdfast::sim {
+#include "sim/redis/defaults.h"
 
-enum class RedisVersion : std::uint8_t {
-  redis_6_2,
-  redis_7_0,
-  redis_7_2,
-  redis_8_0,
-  redis_8_4,
-  valkey_8,
-  valkey_9,
-};
-
-namespace redis {
+namespace holdfast::sim::redis {
 
 // The wording of scripting errors in one version.
 struct ScriptErrorTexts {
@@ -79,5 +69,4 @@ struct VersionTraits {
 
 const VersionTraits& traits_of(RedisVersion version);
 
-}  // namespace redis
-}  // namespace holdfast::sim
+}  // namespace holdfast::sim::redis

@@ -20,6 +20,11 @@ TEST(FakeRedis, RepliesWithoutAdvancingTime) {
   EXPECT_EQ(redis.env().now(), before);
 }
 
+TEST(FakeRedis, HasTheSameDefaultVersionAsScenarios) {
+  EXPECT_EQ(FakeRedis().server().options().version, kDefaultVersion);
+  EXPECT_EQ(FakeRedis(ServerOptions()).server().options().version, kDefaultVersion);
+}
+
 TEST(FakeRedis, KeysExpireWhenTimeIsAdvanced) {
   FakeRedis redis;
   redis.call({"SET", "a", "1", "PX", "1000"});

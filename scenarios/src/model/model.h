@@ -20,6 +20,7 @@
 #include "reports/history/claim.h"
 #include "scenarios/src/model/fact.h"
 #include "scenarios/src/model/text/line_pattern.h"
+#include "sim/redis/defaults.h"
 
 namespace holdfast::model {
 
@@ -42,19 +43,9 @@ struct ParseError {
 struct Distribution;  // See distribution.h.
 using RandomDuration = std::shared_ptr<const Distribution>;
 
-enum class Persistence : std::uint8_t { none, rdb, aof_no, aof_everysec, aof_always };
-
-enum class RedisVersion : std::uint8_t {
-  redis_6_2,
-  redis_7_0,
-  redis_7_2,
-  redis_8_0,
-  redis_8_4,
-  valkey_8,
-  valkey_9,
-};
-
-inline constexpr RedisVersion kDefaultVersion = RedisVersion::redis_8_0;
+using sim::kDefaultVersion;
+using sim::Persistence;
+using sim::RedisVersion;
 
 // Returns the latest simulated version that is not newer than a release, or else the oldest.
 RedisVersion version_family(bool is_valkey, int major, int minor);
@@ -63,23 +54,24 @@ RedisVersion version_family(bool is_valkey, int major, int minor);
 struct MonitorSpec {
   std::vector<std::string> sentinels = {};  // Empty if the master is not monitored.
   int quorum = 0;
-  Duration down_after = std::chrono::seconds(30);
-  Duration failover_timeout = std::chrono::minutes(3);
-  int parallel_syncs = 1;
+  Duration down_after = sim::kDefaultDownAfter;
+  Duration failover_timeout = sim::kDefaultFailoverTimeout;
+  int parallel_syncs = sim::kDefaultParallelSyncs;
 };
 
 struct ServerSpec {
   std::string name;
   // The server's own "version", or else the first in the file. Empty if the file has none.
   std::optional<RedisVersion> version = {};
-  Persistence persistence = Persistence::none;
+  Persistence persistence = sim::kDefaultPersistence;
   std::string replica_of = {};  // Empty for a master.
   Duration clock_offset{};      // The initial offset of the wall clock.
   std::int64_t clock_ppm = 0;   // The initial rate error of the wall clock.
   MonitorSpec monitor = {};
   int min_replicas_to_write = 0;
-  std::chrono::seconds min_replicas_max_lag{10};
-  std::chrono::seconds repl_diskless_sync_delay{5};  // Does not apply to the syncs before the run.
+  std::chrono::seconds min_replicas_max_lag = sim::kDefaultMinReplicasMaxLag;
+  // Does not apply to the syncs before the run.
+  std::chrono::seconds repl_diskless_sync_delay = sim::kDefaultDisklessSyncDelay;
   bool synchronous = false;  // Commits on the PostgreSQL primary wait for this standby.
   int port = 0;  // If not 0, this port of an application's localhost leads to the server.
   Origin origin = {};
@@ -87,7 +79,7 @@ struct ServerSpec {
 
 // Redis Cluster settings. The hash slots are divided evenly among the masters, in file order.
 struct ClusterSpec {
-  Duration node_timeout = std::chrono::seconds(15);
+  Duration node_timeout = sim::kDefaultNodeTimeout;
   Origin origin = {};
 };
 

@@ -10,6 +10,7 @@
 #include "reports/history/event.h"
 #include "sim/core/sim_time.h"
 #include "sim/redis/cluster/slots.h"
+#include "sim/redis/defaults.h"
 
 namespace holdfast::sim::redis {
 
@@ -26,7 +27,7 @@ struct ClusterNodeConfig {
 
 struct ClusterLayout {
   std::vector<ClusterNodeConfig> nodes;
-  Duration node_timeout = std::chrono::seconds(15);  // cluster-node-timeout
+  Duration node_timeout = kDefaultNodeTimeout;  // cluster-node-timeout
 };
 
 }  // namespace holdfast::sim::redis

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sim/core/sim_time.h"
+#include "sim/redis/defaults.h"
 
 namespace holdfast::sim {
 
@@ -31,9 +32,9 @@ struct MonitorOptions {
   std::string name;
   NodeAddress master;
   int quorum = 2;
-  Duration down_after = std::chrono::seconds(30);
-  Duration failover_timeout = std::chrono::minutes(3);
-  int parallel_syncs = 1;
+  Duration down_after = kDefaultDownAfter;
+  Duration failover_timeout = kDefaultFailoverTimeout;
+  int parallel_syncs = kDefaultParallelSyncs;
   Duration reboot_down_after{};          // master-reboot-down-after-period; zero disables it.
   std::string user = {}, password = {};  // For the monitored servers. No password means no AUTH.
   std::vector<RenamedCommand> renamed = {};

@@ -81,7 +81,7 @@ class ServerProcess {
   ServerHost& host_;
   ServerObserver& observer_;
   ServerOptions options_;
-  const VersionTraits* version_ = &traits_of(RedisVersion::redis_7_0);
+  const VersionTraits* version_ = &traits_of(kDefaultVersion);
   std::string run_id_;
   Random random_;
   SimTime timer_origin_{};

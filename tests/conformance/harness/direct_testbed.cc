@@ -22,6 +22,7 @@ class DirectTestbed::Node final : public sim::ServerHost {
     options.name = own.name;
     options.node = number;
     options.host = kHost;
+    options.version = sim::RedisVersion::redis_7_0;  // The cases describe this version.
     options.port = static_cast<std::uint16_t>(7000 + number);
     options.seed = 1;
     options.persistence = own.persistence;

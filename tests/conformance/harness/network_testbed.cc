@@ -19,6 +19,7 @@ NetworkTestbed::NetworkTestbed(const Topology& topology) : topology_(topology) {
     sim::NodePlan& planned = plan.nodes.emplace_back();
     planned.server.name = node.name;
     planned.server.node = static_cast<history::NodeId>(plan.nodes.size());
+    planned.server.version = sim::RedisVersion::redis_7_0;  // The cases describe this version.
     planned.server.persistence = node.persistence;
     planned.server.save_points = kSavePoints;
     planned.server.diskless_sync_delay = {};  // As in the real testbed.

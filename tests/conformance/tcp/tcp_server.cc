@@ -40,6 +40,7 @@ class TcpServer::Host final : sim::ServerHost {
     sim::ServerOptions options{.name = "n1"};
     options.node = 1;
     options.host = "127.0.0.1";
+    options.version = sim::RedisVersion::redis_7_0;  // The tests compare it with this version.
     options.port = port;
     options.in_real_time = true;
     kernel_.reset(/*seed=*/1);

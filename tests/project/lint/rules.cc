@@ -212,7 +212,7 @@ Findings layering_violations(const SourceFile& file) {
        std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/|check/|diagnose/)))")},
       {"sim/", std::regex(R"(#include "(reports/(?!history/)|scenarios|tests)/?)")},
       {"scenarios/", std::regex(R"(#include "tests/)")},
-      {"scenarios/src/model/", std::regex(R"(#include "sim/)")},
+      {"scenarios/src/model/", std::regex(R"(#include "sim/(?!redis/defaults\.h))")},
   };
   Findings findings;
   // In the lock library, each third-party dependency is confined to one folder.

@@ -183,6 +183,7 @@ class RedisFixture : public testing::Test {
     ServerOptions options;
     options.name = "n" + std::to_string(node);
     options.node = node;
+    options.version = RedisVersion::redis_7_0;  // version_test.cc has the differences.
     options.persistence = persistence;
     options.save_points = "1 1";
     options.diskless_sync_delay = {};

@@ -66,13 +66,13 @@ sim::ServerOptions node_options(const Scenario& scenario, const std::string& nam
   if (is_sentinel(scenario, name)) {
     options.sentinel = sentinel_options(scenario, name, address);
   } else if (const ServerSpec* const spec = find_server(scenario, name)) {
-    options.persistence = static_cast<sim::Persistence>(spec->persistence);
+    options.persistence = spec->persistence;
     options.min_replicas_to_write = spec->min_replicas_to_write;
     options.min_replicas_max_lag = spec->min_replicas_max_lag;
     options.diskless_sync_delay = spec->repl_diskless_sync_delay;
     version = spec->version;
   }
-  options.version = static_cast<sim::RedisVersion>(version.value_or(model::kDefaultVersion));
+  options.version = version.value_or(sim::kDefaultVersion);
   return options;
 }
 

@@ -52,6 +52,7 @@ class ClusterFixture {
       ServerOptions server;
       server.name = layout->nodes[i].host;
       server.node = layout->nodes[i].node;
+      server.version = RedisVersion::redis_7_0;  // The expected times were measured on it.
       server.cluster = layout;
       server.seed = options.seed;
       nodes[i]->server.reset(server, Clock(milliseconds(kEpochMs), 0));

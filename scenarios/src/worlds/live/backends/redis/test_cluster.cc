@@ -185,7 +185,7 @@ void TestCluster::make_mesh() {
 void TestCluster::identify(Server& server) {
   const auto info = server.commands->try_call({"INFO", "server"}, kSyncTimeout);
   const ServerVersion version = parse_server_version(info.value_or(Reply()).text);
-  server.version = static_cast<sim::RedisVersion>(version.family);
+  server.version = version.family;
 
   // Reports name the versions of the lock servers, each one once.
   if (!scenario_.is_redis()) return;
