@@ -168,8 +168,7 @@ struct LockSpec {
   enum class Algorithm : std::uint8_t { single, redlock, protocol };
   Algorithm algorithm = Algorithm::single;
   std::vector<std::string> nodes;  // Server names.
-  // Unlike the library, scenarios poll by default, so that their timing follows from `retry`.
-  LockOptions options = {.wake = Wake::poll};
+  LockOptions options = {};
   // The code that implements the lock. The first alternative is Holdfast's own lock library.
   std::variant<std::monostate, Protocol, DriverSpec> implementation = {};
   bool reentrant = false;                // A holder may acquire its lock again.

@@ -53,7 +53,7 @@ def draw_built_in(rng, topology, servers):
     if lock["fencing"]:
         lock["fencing_clock"] = rng.random() < 0.6
     if rng.random() < 0.3:
-        lock["wake"] = "publish"
+        lock["wake"] = "poll"
     if topology == "redlock" or (rng.random() < 0.2 and topology != "cluster"):
         lock["durable_nodes"] = rng.random() < 0.4
     if topology == "redlock":

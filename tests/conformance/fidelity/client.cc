@@ -24,7 +24,6 @@ int main(int argc, char** argv) {
   options.request_timeout = time(4);
   options.watchdog = words.at(5) == "1";
   options.replicas = std::stoi(words.at(6));
-  options.wake = holdfast::Wake::poll;
   options.durable_nodes = true;
 
   std::this_thread::sleep_for(time(1));

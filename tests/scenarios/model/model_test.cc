@@ -8,6 +8,11 @@ namespace {
 
 using namespace std::chrono_literals;
 
+TEST(Model, LockHasTheDefaultsOfTheLibrary) {
+  EXPECT_TRUE(scenario_of(R"({ "servers": { "n1": {} }, "lock": {} })").lock.options ==
+              LockOptions());
+}
+
 TEST(Model, MatchesFileContents) {
   const Scenario scenario = scenario_of(good_file());
   EXPECT_EQ(scenario.name, "small");
