@@ -80,7 +80,7 @@ class Generator {
     const std::int64_t retry = draw_.pick({20, 50, 200, 1'000});
     text += fmt::format(R"(, "retry": "{}ms")", retry);
     if (protocol_) return text + " }";
-    if (draw_.coin()) text += R"(, "wake": "publish")";
+    if (!draw_.coin()) text += R"(, "wake": "poll")";
     if (draw_.coin())
       text += fmt::format(R"(, "fencing": true, "fencing_clock": {})", draw_.coin());
     if (draw_.one_in(5)) text += R"(, "reentrant": true)";
