@@ -22,6 +22,9 @@ struct World::Impl final : ClientProcess::Directory {
       impl.network.push(node, session, std::move(message));
     }
     void close_session(SessionId session) override { impl.network.closed_by_server(node, session); }
+    void reset_session(SessionId session) override {
+      impl.network.closed_by_server(node, session, Closing::reset);
+    }
     // The lag changes once per second. The stream is ordered, so with one draw per message a busy
     // replica would always lag by the worst recent draw.
     Duration replication_lag(history::NodeId replica) override {

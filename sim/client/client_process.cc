@@ -364,9 +364,9 @@ std::shared_ptr<Transport> ClientProcess::open_transport(const Endpoint& endpoin
   return transport;
 }
 
-std::shared_ptr<Transport> ClientProcess::open_transport(history::NodeId address,
-                                                         std::uint16_t port,
-                                                         TransportListener& listener) {
+std::shared_ptr<SimTransport> ClientProcess::open_transport(history::NodeId address,
+                                                            std::uint16_t port,
+                                                            TransportListener& listener) {
   return detail::make_pooled<SimTransport>(*this, network_, address, port, listener);
 }
 

@@ -90,8 +90,8 @@ class ClientProcess final : public Process, public Env, public TransportHost {
 
   // -- For a program that looks up host names itself
   history::NodeId look_up(history::NodeId name) const { return network_.look_up(name); }
-  std::shared_ptr<Transport> open_transport(history::NodeId address, std::uint16_t port,
-                                            TransportListener& listener);
+  std::shared_ptr<SimTransport> open_transport(history::NodeId address, std::uint16_t port,
+                                               TransportListener& listener);
 
   // -- Used by SimTransport
   void message_arrived(SimTransport& transport) { deliver({.transport = &transport}); }

@@ -36,6 +36,7 @@ void SimTransport::read_message() {
       return listener_.received(std::move(response.reply));
     case Response::Kind::refused:
     case Response::Kind::closed:
+      has_ended_in_order_ = connection_->ends_in_order;
       network_.forget(*std::exchange(connection_, nullptr));
       return listener_.broken(response.reply.text);
   }

@@ -29,6 +29,8 @@ class SimTransport final : public Transport, private ConnectionListener {
   void look_up_again() override;
   // Passes the oldest unread message to the listener, which may destroy this transport.
   void read_message();
+  // Returns true once the transport has read the end of the stream, as opposed to an error.
+  bool has_ended_in_order() const { return has_ended_in_order_; }
 
  private:
   void on_message() override;
@@ -38,6 +40,7 @@ class SimTransport final : public Transport, private ConnectionListener {
   TransportListener& listener_;
   const history::NodeId address_;
   history::NodeId name_ = 0;
+  bool has_ended_in_order_ = false;
   Connection* connection_;  // Null once either end has closed it.
 };
 

@@ -114,6 +114,7 @@ struct Connection {
   std::uint16_t port = 0;                // See Node::open_session_on().
   SessionId session = 0;                 // 0 before the server accepts and after it closes.
   bool server_done = false;              // The server end is closed.
+  bool ends_in_order = false;     // The server has closed it with FIN, and no reset has followed.
   bool resetting = false;         // A reset is on its way to the client; replies are discarded.
   bool dropping_replies = false;  // A reply was dropped, so all later replies are dropped too.
   bool stalled = false;           // See PartitionMode::stall.

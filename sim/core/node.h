@@ -13,6 +13,9 @@ namespace holdfast::sim {
 // Identifies a client connection within one node. 0 is never a valid id.
 using SessionId = std::uint32_t;
 
+// How a server's end of a connection closes: with FIN or with RST.
+enum class Closing : std::uint8_t { orderly, reset };
+
 // A server attached to a Network. A request is a list of strings (Command) and a response is a tree
 // of values (Reply); the network interprets neither. The node responds, immediately or in a later
 // event, through Network::reply(), push() and closed_by_server().

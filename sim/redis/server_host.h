@@ -19,6 +19,7 @@ class ServerHost {
   // Sends a pub/sub message, a tracking invalidation, or a SUBSCRIBE confirmation before the last.
   virtual void send_push(SessionId session, Reply message) = 0;
   virtual void close_session(SessionId session) = 0;  // The server closed the session or crashed.
+  virtual void reset_session(SessionId session) { close_session(session); }  // Likewise, with RST.
   // Returns the peer address that CLIENT LIST shows.
   virtual std::string client_address(SessionId session) const {
     return "127.0.0.1:" + std::to_string(40'000 + session);

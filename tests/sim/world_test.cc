@@ -122,9 +122,8 @@ TEST(World, ACallInFlightWhenItsServerDiesIsLostWithTheConnection) {
   fixture.call_at(1s, kA, "set", "n1", kSetA, 250ms);
   fixture.at_time(1100ms, [&] { fixture.world.server(kN1).crash(CrashKind::kill); });
   fixture.run();
-  EXPECT_EQ(
-      fixture.log,
-      (Log{"warm: PONG", "set: maybe executed: connection lost: Server closed the connection"}));
+  EXPECT_EQ(fixture.log,
+            (Log{"warm: PONG", "set: maybe executed: connection lost: Connection reset by peer"}));
 }
 
 TEST(World, PausedServerAcceptsConnectionsAndExecutesOnResume) {

@@ -223,8 +223,10 @@ class Sessions {
     for (Arrival& one : last) queue(std::move(one));
   }
   void clear_arrivals() { arrivals_.clear(); }
-  void drop_arrivals_of(SessionId session) {
-    std::erase_if(arrivals_, [session](const Arrival& one) { return one.session == session; });
+  // Returns how many commands it has dropped.
+  std::size_t drop_arrivals_of(SessionId session) {
+    return std::erase_if(arrivals_,
+                         [session](const Arrival& one) { return one.session == session; });
   }
 
  private:

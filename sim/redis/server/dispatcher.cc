@@ -67,12 +67,16 @@ void Dispatcher::close_session(SessionId id) {
   script_keeps_running ? sessions_.closed(sessions_[id]) : end_session(id);
 }
 
-void Dispatcher::disconnect(SessionId id) {
+void Dispatcher::disconnect(SessionId id, Closing how) {
   if (!sessions_[id].open) return;
   end_session(id);
-  sessions_.drop_arrivals_of(id);  // The server no longer reads this socket.
-  if (!is_node_actor(sessions_[id].client)) return process_.host().close_session(id);
-  process_.host().network()->closed_by_server(process_.options().node, id);
+  if (sessions_.drop_arrivals_of(id) > 0) how = Closing::reset;
+
+  ServerHost& host = process_.host();
+  if (is_node_actor(sessions_[id].client)) {
+    return host.network()->closed_by_server(process_.options().node, id, how);
+  }
+  how == Closing::reset ? host.reset_session(id) : host.close_session(id);
 }
 
 // Removes a session from every subsystem.

@@ -17,8 +17,9 @@ class Dispatcher {
 
   // -- Sessions
   SessionId open_session(history::ActorId client);
-  void close_session(SessionId session);     // Called when the client has closed the connection.
-  void disconnect(SessionId session);        // Closes the connection from the server's side.
+  void close_session(SessionId session);  // Called when the client has closed the connection.
+  // Closes the connection from the server's side. As on Linux, unread requests make that a reset.
+  void disconnect(SessionId session, Closing how = Closing::orderly);
   void reset_connection(SessionId session);  // Implements RESET.
   void discard_transaction(SessionId session);
 

@@ -184,8 +184,10 @@ void Instance::crash(CrashKind kind) {
   ack_waiters_.reset();
   replication_.crash();
 
+  // A host without power sends no FIN. Its peers get a reset, which the simulation does not delay.
+  const Closing how = kind == CrashKind::kill ? Closing::orderly : Closing::reset;
+  sessions_.each([&](const Session& session) { dispatcher_.disconnect(session.id, how); });
   sessions_.clear_arrivals();
-  sessions_.each([this](const Session& session) { dispatcher_.disconnect(session.id); });
   reset_client_state();
   if (cluster_) cluster_->crash();
   if (sentinel_) sentinel_->crash();

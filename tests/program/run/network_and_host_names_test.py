@@ -9,6 +9,7 @@ from harness.program import LOCKS, SCENARIOS, assert_golden, holdfast, run_scena
 WITH_REPLICA = {"servers": {"n1": {}, "r1": {"replica_of": "n1"}}}
 LONG_LEASE = {"lock": {"ttl": "60s", "watchdog": False, "request_timeout": "300ms"}}
 MOVED_NAME = str(LOCKS / "looks_up_host.py")
+WORLDS = ["sim", pytest.param("live", marks=pytest.mark.live)]
 
 
 def overlaps(file, *options):
@@ -25,6 +26,20 @@ def test_replica_usually_reads_what_arrived_before_a_reset():
                    {"partition": ["n1", "r1"], "mode": "refuse", "at": "1700ms"},
                    {"promote": "r1", "at": "3300ms"}]})
     assert overlaps("case.json") < 30
+
+
+@pytest.mark.parametrize("world", WORLDS)
+@pytest.mark.parametrize("faults, steps, sees", [
+    ([{"restart": "n1", "at": "200ms"}], "read", "end"),
+    ([{"restart": "n1", "at": "200ms"}], "write read write", "sent end EPIPE"),
+    ([{"pause": "n1", "at": "200ms", "for": "1s"}, {"restart": "n1", "at": "800ms"}], "write read", "sent ECONNRESET"),
+    ([{"reset": ["A", "n1"], "at": "200ms"}], "read", "ECONNRESET"),
+], ids=["idle", "write after the kill", "unread request", "reset"])
+def test_connection_ends_as_on_linux(world, faults, steps, sees):
+    run_scenario({
+        "servers": {"n1": {}}, "seeds": 1, "clients": {"A": works("1ms")}, "faults": faults, "requires": ["A acquired"],
+        "lock": {"driver": str(LOCKS / "watches_socket.py"), "options": {"steps": steps, "sees": sees}}},
+        "--allow-exec", "--world", world)
 
 
 def test_buffered_link_needs_no_retransmission():
