@@ -286,9 +286,8 @@ std::string obstacle_to_live_run(const Scenario& scenario, const RunOptions& opt
 
   external::check_drivers(scenario);
   simulated::SimRun(scenario).run(1);
-  return external::user_of_localhost(scenario)
-             ? fmt::format("its driver {}", external::kUsesLocalhost)
-             : "";
+  const auto obstacle = external::find_live_obstacle(scenario);
+  return obstacle ? fmt::format("its driver {}", obstacle->problem) : "";
 } catch (const simulated::NotSimulated&) {
   return "";  // Only a live run can test this lock.
 }

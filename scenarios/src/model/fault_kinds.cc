@@ -251,6 +251,10 @@ bool FaultSpec::freezes_clock() const {
 
 bool FaultSpec::moves_name() const { return is<Promote>() && as<Promote>()->name_moves_after; }
 
+bool moves_a_name(const Scenario& scenario) {
+  return std::ranges::any_of(scenario.faults, &FaultSpec::moves_name);
+}
+
 bool FaultSpec::is_orderly() const {
   return (is<Crash>() && as<Crash>()->orderly) || (is<Restart>() && as<Restart>()->orderly);
 }

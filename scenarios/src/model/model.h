@@ -598,6 +598,8 @@ bool may_be_cancelled(const Scenario& scenario, const std::string& client);
 bool has_step(const std::vector<Step>& steps, Step::Kind kind);
 // Returns the master at the head of `server`'s replication chain when the scenario starts.
 const std::string& first_master(const Scenario& scenario, const std::string& server);
+// Returns true if a fault moves a host name. The clients then connect by name, in both worlds.
+bool moves_a_name(const Scenario& scenario);
 // Returns true if any client, server or sentinel can connect to `server`.
 bool is_used(const Scenario& scenario, const std::string& server);
 

@@ -283,7 +283,8 @@ Duration LiveInjector::time_to_retransmit(const ResolvedFault& partition) {
 void LiveInjector::redirect(const ResolvedFault& promotion) {
   const std::string& address = first_master(scenario_, promotion.target);
   recorder().redirected(address, promotion);  // Before any grant by the new master.
-  locks_.redirect(address, promotion.target, /*resets=*/!promotion.moves_name());
+  if (promotion.moves_name()) return locks_.move_name(address, promotion.target);
+  locks_.redirect(address, promotion.target);
 }
 
 void LiveInjector::demote(const std::string& name, const ResolvedFault& promotion) {

@@ -180,8 +180,19 @@ class LiveRun final : faults::FaultHost {
     for (const auto& client : clients_) {
       if (client->name() == name) config.incarnation = client->incarnation() + 1;
     }
-    clients_.push_back(
-        std::make_unique<ClientProcess>(config, cluster_.folder() / (name + ".log")));
+    clients_.push_back(std::make_unique<ClientProcess>(config, cluster_.folder() / (name + ".log"),
+                                                       locks_.resolver()));
+  }
+
+  // Throws if the client has died, or if a library has tried to look up a name past the shim.
+  void check_client(ClientProcess& client) {
+    const auto how = client.unexpected_exit();
+    if (locks_.resolver() != nullptr && locks_.resolver()->has_tried_dns()) {
+      throw os::EnvironmentFailure(
+          "a driver sends its own DNS queries, but a live run moves a host name only in the "
+          "C library's resolver; make the driver use that, or pass --world sim");
+    }
+    if (how) throw os::ProcessDied(*how);
   }
 
   // Starts the clients' processes, which can take seconds. Returns the time when all are ready.
@@ -195,7 +206,7 @@ class LiveRun final : faults::FaultHost {
     // A client's first line says that it is ready.
     for (const auto& client : clients_) {
       while (client->lines().empty() && !interrupted_) {
-        if (const auto how = client->unexpected_exit()) throw os::ProcessDied(*how);
+        check_client(*client);
         std::this_thread::sleep_for(2ms);
       }
     }
@@ -295,9 +306,7 @@ class LiveRun final : faults::FaultHost {
 
       if (const auto how = cluster_.unexpected_exit()) throw os::ProcessDied(*how);
       if (const auto how = locks_.unexpected_exit()) throw os::ProcessDied(*how);
-      for (auto& client : clients_) {
-        if (const auto how = client->unexpected_exit()) throw os::ProcessDied(*how);
-      }
+      for (auto& client : clients_) check_client(*client);
 
       // A pending fault keeps the run going, unless it is only the next repetition of a recurring
       // one.
@@ -420,8 +429,8 @@ void LiveRecording::fail(const std::string& why) {
 
 LiveRecording run_live(const Scenario& scenario, const LiveOptions& options,
                        const std::atomic<bool>& interrupted) {
-  if (const model::DriverSpec* const driver = external::user_of_localhost(scenario)) {
-    throw external::Failure(*driver, external::Failure::kRejected, external::kUsesLocalhost);
+  if (const auto obstacle = external::find_live_obstacle(scenario)) {
+    throw external::Failure(*obstacle->driver, external::Failure::kRejected, obstacle->problem);
   }
 
   LiveRecording recording;

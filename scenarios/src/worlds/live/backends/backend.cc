@@ -24,10 +24,37 @@ std::vector<std::string> reachable_servers(const model::Scenario& scenario) {
   return servers;
 }
 
+void Backend::prepare_host_names(const model::Scenario& scenario) {
+  if (!moves_a_name(scenario)) return;
+  resolver_ = std::make_unique<HostShim>(folder() / "host.names");
+  for (const auto& spec : scenario.servers) resolver_->add_name(spec.name);
+  resolver_->add_name(scenario.guarded_server.name);
+}
+
+void Backend::open_client_link(const std::string& client, const std::string& server,
+                               const SocketAddress& target, Framing carries) {
+  const std::string name = client + "->" + server;
+  if (!resolver_) return links_.push_back({client, server, &proxy_->open(name, target, carries)});
+
+  const HostAlias host{resolver_->address_of(server)};
+  const std::uint16_t port = client_ports_[client].port();
+  links_.push_back({client, server, &proxy_->open_alias(name, target, carries, host, port)});
+}
+
+std::string Backend::look_up(const std::string& server) const {
+  return resolver_ ? resolver_->look_up(server) : server;
+}
+
+std::string Backend::leader() {
+  return std::ranges::find(links_, look_up(links_.front().server), &Link::server)->leads_to;
+}
+
 std::vector<ClientConfig::Address> Backend::addresses(const std::string& client) {
   std::vector<ClientConfig::Address> all;
   for (const auto& one : links_) {
-    if (one.client == client) all.push_back({one.server, one.link->host(), one.link->port()});
+    if (one.client != client) continue;
+    const std::string host = resolver_ ? resolver_->name_of(one.server) : one.link->host();
+    all.push_back({one.server, host, one.link->port()});
   }
   return all;
 }
@@ -77,13 +104,23 @@ void Backend::open_to_clients(const std::string& server) {
   }
 }
 
-void Backend::redirect(const std::string& address, const std::string& replica, bool resets) {
+void Backend::redirect(const std::string& master, const std::string& replica) {
+  const std::string address = look_up(master);
   for (auto& one : links_) {
     if (one.server != address || one.leads_to == replica) continue;
     one.link->lead_to(link(one.client, replica));
-    const std::string before = std::exchange(one.leads_to, replica);
-    if (resets) link(one.client, before).reset();
+    link(one.client, std::exchange(one.leads_to, replica)).reset();
   }
+}
+
+void Backend::move_name(const std::string& master, const std::string& replica) {
+  // An earlier redirect may have taken the replica's own address.
+  for (auto& one : links_) {
+    if (one.server != replica) continue;
+    one.link->lead_to(*one.link);
+    one.leads_to = replica;
+  }
+  resolver_->move_name(master, replica);
 }
 
 }  // namespace holdfast::live

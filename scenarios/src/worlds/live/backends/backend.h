@@ -12,6 +12,8 @@
 
 #include "scenarios/src/worlds/live/client/client_protocol.h"
 #include "scenarios/src/worlds/live/network/proxy.h"
+#include "scenarios/src/worlds/live/network/reserved_port.h"
+#include "scenarios/src/worlds/live/process/host_shim.h"
 #include "scenarios/src/worlds/live/process/temporary_folder.h"
 #include "sim/os/child_process.h"
 
@@ -54,7 +56,7 @@ class Backend {
 
   virtual ServerProcess& server(const std::string& name) = 0;
   // Returns the server that accepts writes. By default, the first address leads to it.
-  virtual std::string leader() { return links_.front().leads_to; }
+  virtual std::string leader();
   // Returns the endpoints that `client` uses. An address is named after its initial server.
   std::vector<ClientConfig::Address> addresses(const std::string& client);
   // Returns the proxies that carry the connections which the host `from` opens to the host `to`.
@@ -70,9 +72,13 @@ class Backend {
   // until MONITOR is attached again, so that no command goes unobserved.
   void close_to_clients(const std::string& server);
   void open_to_clients(const std::string& server);
-  // Sends the clients' new connections to `address` to the promoted `replica`. If `resets`, also
-  // resets their connections to the server to which the address has led so far.
-  void redirect(const std::string& address, const std::string& replica, bool resets);
+  // Lets the address that the clients have for `master` lead to the promoted `replica`, and resets
+  // their connections to the server to which it has led so far.
+  void redirect(const std::string& master, const std::string& replica);
+  // Lets the host name of `master` resolve to the address of `replica`. Open connections stay.
+  void move_name(const std::string& master, const std::string& replica);
+  // Returns the shim that the clients must load, or null if they connect without host names.
+  const HostShim* resolver() const { return resolver_.get(); }
 
  protected:
   // The proxy between a client and a server. Its port is the server's address for that client.
@@ -82,6 +88,10 @@ class Backend {
     ProxyLink* link;
     std::string leads_to = server;  // The server that gets new connections to that address.
   };
+  // Gives the servers host names if a fault moves one. Call it before open_client_link().
+  void prepare_host_names(const model::Scenario& scenario);
+  void open_client_link(const std::string& client, const std::string& server,
+                        const SocketAddress& target, Framing carries);
   // Returns the link through which `replica` reaches `master`, and opens it at the first call.
   ProxyLink& replication_link(const std::string& replica, const std::string& master);
 
@@ -90,6 +100,12 @@ class Backend {
   std::vector<Link> links_;
 
  private:
+  // Returns the server whose address the clients now get for `server`.
+  std::string look_up(const std::string& server) const;
+
+  std::unique_ptr<HostShim> resolver_;
+  // A lookup gives only an IP address. So with host names, all links of a client have one port.
+  std::map<std::string, ReservedPort> client_ports_;
   std::set<std::string> closed_;                                           // Servers.
   std::map<std::pair<std::string, std::string>, ProxyLink*> replication_;  // By replica and master.
 };

@@ -142,9 +142,11 @@ class ScriptedBackend final : public Backend {
       });
     }
 
+    prepare_host_names(scenario);
     for (const auto& client : scenario.clients) {
       for (const auto& name : reachable_servers(scenario)) {
-        links_.push_back({client.name, name, &open_link(client.name, name)});
+        open_client_link(client.name, name, SocketAddress::loopback(servers_.at(name).port()),
+                         Framing::bytes);
       }
     }
   }
@@ -179,10 +181,6 @@ class ScriptedBackend final : public Backend {
   }
 
  private:
-  ProxyLink& open_link(const std::string& from, const std::string& to) {
-    return proxy_->open(from + "->" + to, server(to).port(), Framing::bytes);
-  }
-
   // Creates the servers and the environment variables of their scripts, without starting them.
   void configure_servers() {
     std::string peers;

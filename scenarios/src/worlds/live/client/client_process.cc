@@ -38,7 +38,8 @@ void write_all(const os::Descriptor& pipe, std::string_view text) {
 
 }  // namespace
 
-ClientProcess::ClientProcess(const ClientConfig& config, const std::filesystem::path& log)
+ClientProcess::ClientProcess(const ClientConfig& config, const std::filesystem::path& log,
+                             const HostShim* resolver)
     : log_(log),
       name_(config.client),
       actor_(config.actor),
@@ -49,6 +50,7 @@ ClientProcess::ClientProcess(const ClientConfig& config, const std::filesystem::
 
   os::SpawnOptions plan{
       "/proc/self/exe", {"holdfast", "live-client", std::to_string(kEventsDescriptor)}, {}};
+  if (resolver != nullptr) resolver->add_to(plan.environment);
   plan.output = log;
   plan.group = os::ProcessGroup::signalled;  // Includes the client's driver.
   plan.descriptors = {{to_client.read.number(), STDIN_FILENO},

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "scenarios/src/worlds/live/client/client_protocol.h"
+#include "scenarios/src/worlds/live/process/host_shim.h"
 #include "sim/os/child_process.h"
 #include "sim/os/descriptor.h"
 
@@ -16,8 +17,9 @@ namespace holdfast::live {
 
 class ClientProcess {
  public:
-  // Starts the process and sends it `config`. Throws EnvironmentFailure.
-  ClientProcess(const ClientConfig& config, const std::filesystem::path& log);
+  // Starts the process and sends it `config`. `resolver` may be null. Throws EnvironmentFailure.
+  ClientProcess(const ClientConfig& config, const std::filesystem::path& log,
+                const HostShim* resolver);
 
   const std::string& name() const { return name_; }
   history::ActorId actor() const { return actor_; }

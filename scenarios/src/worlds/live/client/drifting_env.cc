@@ -29,6 +29,7 @@ class DriftingClient final : public RedisClient {
   std::uint64_t generation() const noexcept override { return host_->generation(); }
   bool is_unresponsive() const noexcept override { return host_->is_unresponsive(); }
   bool is_disconnected() const noexcept override { return host_->is_disconnected(); }
+  bool has_host_name() const noexcept override { return host_->has_host_name(); }
   void close() noexcept override { host_->close(); }
   void listen(PushListener* listener) noexcept override { host_->listen(listener); }
   void send_pubsub(Command command) override { host_->send_pubsub(std::move(command)); }

@@ -24,7 +24,9 @@ std::map<std::string, ProxyLink*> Mesh::add_client(const std::string& name) {
 
   std::map<std::string, ProxyLink*> links;
   for (const auto& [server, member] : members_) {
-    links[server] = &proxy_.open_alias(fmt::format("{}>{}", name, server), port(server), alias);
+    links[server] = &proxy_.open_alias(fmt::format("{}>{}", name, server),
+                                       SocketAddress::loopback(port(server)), Framing::commands,
+                                       alias, port(server));
   }
   return links;
 }

@@ -340,11 +340,10 @@ ProxyLink& Proxy::open(std::string name, const SocketAddress& target, Framing ca
   return state_->add(std::make_unique<Link>(state_->core, std::move(name), target, carries), 0);
 }
 
-ProxyLink& Proxy::open_alias(std::string name, std::uint16_t port, const HostAlias& alias) {
-  const SocketAddress target = SocketAddress::loopback(port);
-  return state_->add(
-      std::make_unique<Link>(state_->core, std::move(name), target, Framing::commands, alias),
-      port);
+ProxyLink& Proxy::open_alias(std::string name, const SocketAddress& target, Framing carries,
+                             const HostAlias& alias, std::uint16_t port) {
+  return state_->add(std::make_unique<Link>(state_->core, std::move(name), target, carries, alias),
+                     port);
 }
 
 ProxyLink& Proxy::State::add(std::unique_ptr<Link> link, std::uint16_t port) {

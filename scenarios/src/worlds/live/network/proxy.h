@@ -30,8 +30,9 @@ class Proxy {
     return open(std::move(name), SocketAddress::loopback(target), carries);
   }
 
-  // Opens a RESP link to `port` on 127.0.0.1 that listens on the same port of the alias.
-  ProxyLink& open_alias(std::string name, std::uint16_t port, const HostAlias& alias);
+  // Like open(), but the link listens on `port` of the alias.
+  ProxyLink& open_alias(std::string name, const SocketAddress& target, Framing carries,
+                        const HostAlias& alias, std::uint16_t port);
 
  private:
   struct State;

@@ -1,5 +1,5 @@
-// HostShim controls the preloaded library (shim/host_shim.c) that slows down fsync in one process
-// and routes the process's outgoing connections through the proxy.
+// HostShim controls the preloaded library (shim/host_shim.c) that slows down fsync in a process,
+// routes its outgoing connections through the proxy, and resolves the servers' host names for it.
 #pragma once
 
 #include <cstdint>
@@ -29,7 +29,21 @@ class HostShim {
   // Redirects new connections to `port` on 127.0.0.1 to port `through`. Supports 64 routes.
   void route(std::uint16_t port, std::uint16_t through);
 
+  // Gives `server` a host name, and a loopback address to which that name resolves. Call it before
+  // the process starts, which then cannot use DNS. Throws EnvironmentFailure after 255 servers.
+  void add_name(const std::string& server);
+  std::string name_of(const std::string& server) const;
+  std::string address_of(const std::string& server) const;
+  // Lets the host name of `server` resolve to the address of the server `to`.
+  void move_name(const std::string& server, const std::string& to);
+  // Returns the server whose address a lookup of the host name of `server` gives now.
+  const std::string& look_up(const std::string& server) const;
+  bool has_tried_dns() const;  // Returns true if the shim has kept a query from a name server.
+
  private:
+  std::uint32_t number_of(const std::string& server) const;
+
+  std::vector<std::string> named_;  // The servers, by number - 1.
   std::filesystem::path file_;
   holdfast_host_page* page_ = nullptr;
 };

@@ -1,10 +1,15 @@
-/* An LD_PRELOAD library that delays fsync and redirects outgoing connections to the proxy, as set
- * in a shared page (host_page.h). The process still sees and announces only real addresses. */
+/* An LD_PRELOAD library that delays fsync, redirects outgoing connections to the proxy, and
+ * resolves the servers' host names, as set in a shared page (host_page.h). A redirected process
+ * still sees and announces only real addresses. */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netdb.h>
 #include <netinet/in.h>
+#include <nss.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -15,16 +20,22 @@
 
 #include "host_page.h"
 
-static const struct holdfast_host_page* page;
+static struct holdfast_host_page* page;
+
+static uint32_t name_count(void) { return page == NULL ? 0 : page->names; }
+
+/* Lets a program with AddressSanitizer start, although this library precedes the sanitizer's. */
+const char* __asan_default_options(void) { return "verify_asan_link_order=0"; }
 
 __attribute__((constructor)) static void map_page(void) {
   const char* file = getenv(HOLDFAST_HOST_VARIABLE);
   if (file == NULL) return;
-  const int descriptor = open(file, O_RDONLY | O_CLOEXEC);
+  const int descriptor = open(file, O_RDWR | O_CLOEXEC);
   if (descriptor < 0) return;
-  void* memory = mmap(NULL, sizeof *page, PROT_READ, MAP_SHARED, descriptor, 0);
+  void* memory = mmap(NULL, sizeof *page, PROT_READ | PROT_WRITE, MAP_SHARED, descriptor, 0);
   close(descriptor);
   if (memory != MAP_FAILED) page = memory;
+  if (name_count() > 0) __nss_configure_lookup("hosts", "files");
 }
 
 static void delay_fsync(void) {
@@ -44,6 +55,58 @@ int fdatasync(int descriptor) {
   return (int)syscall(SYS_fdatasync, descriptor);
 }
 
+/* Returns the present address of a server's name, until the thread's next call. Returns any other
+ * name as it is. */
+static const char* resolved(const char* name) {
+  static __thread char text[64];
+  for (uint32_t number = 1; name != NULL && number <= name_count(); ++number) {
+    snprintf(text, sizeof text, HOLDFAST_SERVER_NAME, number);
+    if (strcasecmp(name, text) != 0) continue;
+    snprintf(text, sizeof text, HOLDFAST_SERVER_ADDRESS,
+             __atomic_load_n(&page->address_of[number], __ATOMIC_RELAXED));
+    return text;
+  }
+  return name;
+}
+
+#define LIBC(function) ((__typeof__(&function))dlsym(RTLD_NEXT, #function))
+
+int getaddrinfo(const char* name, const char* service, const struct addrinfo* hints,
+                struct addrinfo** result) {
+  const int is_numeric = hints != NULL && (hints->ai_flags & AI_NUMERICHOST) != 0;
+  return LIBC(getaddrinfo)(is_numeric ? name : resolved(name), service, hints, result);
+}
+
+struct hostent* gethostbyname(const char* name) { return LIBC(gethostbyname)(resolved(name)); }
+
+int gethostbyname_r(const char* name, struct hostent* entry, char* buffer, size_t size,
+                    struct hostent** result, int* error) {
+  return LIBC(gethostbyname_r)(resolved(name), entry, buffer, size, result, error);
+}
+
+/* Returns true, and sets errno, if a library's own resolver is about to contact a name server. */
+static int refuse_dns(const struct sockaddr* address, socklen_t length) {
+  struct sockaddr_in to; /* An IPv6 address has its port in the same place. */
+  if (name_count() == 0 || address == NULL || length < sizeof to) return 0;
+  memcpy(&to, address, sizeof to);
+  if ((to.sin_family != AF_INET && to.sin_family != AF_INET6) || ntohs(to.sin_port) != 53) return 0;
+
+  __atomic_store_n(&page->has_tried_dns, 1, __ATOMIC_RELAXED);
+  errno = ENETUNREACH;
+  return 1;
+}
+
+ssize_t sendto(int descriptor, const void* bytes, size_t size, int flags,
+               const struct sockaddr* address, socklen_t length) {
+  if (refuse_dns(address, length)) return -1;
+  return syscall(SYS_sendto, descriptor, bytes, size, flags, address, length);
+}
+
+ssize_t sendmsg(int descriptor, const struct msghdr* message, int flags) {
+  if (refuse_dns(message->msg_name, message->msg_namelen)) return -1;
+  return syscall(SYS_sendmsg, descriptor, message, flags);
+}
+
 static uint16_t routed_port(uint16_t port) {
   const uint32_t routes = page == NULL ? 0 : __atomic_load_n(&page->routes, __ATOMIC_ACQUIRE);
   for (uint32_t i = 0; i < routes; ++i) {
@@ -54,6 +117,8 @@ static uint16_t routed_port(uint16_t port) {
 
 /* Replaces libc's connect(). An IPv4 connection to a routed port goes to the proxy instead. */
 int connect(int descriptor, const struct sockaddr* address, socklen_t length) {
+  if (refuse_dns(address, length)) return -1;
+
   struct sockaddr_in to;
   if (address->sa_family == AF_INET && length >= sizeof to) {
     memcpy(&to, address, sizeof to);

@@ -118,6 +118,7 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
   }
   if (scenario.lock.protocol() && !model::is_exec_allowed()) admin_password_ = random_password();
   if (scenario.cluster || !scenario.sentinels.empty()) make_mesh();
+  if (scenario.is_redis()) prepare_host_names(scenario);
 
   const auto lock_servers = scenario.is_redis() ? scenario.servers : std::vector<ServerSpec>();
   // Start the masters first, because a replica's link needs its master's port.
@@ -258,8 +259,7 @@ void TestCluster::open_links(const std::string& client) {
 
   reached.emplace_back(clients::kGuardedServer);
   for (const auto& name : reached) {
-    ProxyLink& link = proxy_->open(client + "->" + name, find(name).address, Framing::commands);
-    links_.push_back({client, name, &link});
+    open_client_link(client, name, find(name).address, Framing::commands);
   }
 
   // Accept any credentials, so that a driver need not change its own, as in a simulation. This does
