@@ -189,8 +189,6 @@ class Generator:
         lock = {"ttl": f"{self.pick([3, 15, 15, 15]) * ROUND_MS}ms", "request_timeout": "300ms"}
         if self.plot == self.wait_after_retry:
             return lock | {"protocol": WAIT_PROTOCOL, "retry": "100ms", "ttl": f"{15 * ROUND_MS}ms"}
-        if self.topology == "name":  # The built-in lock would follow the name, but only a simulation has DNS.
-            return lock | {"protocol": "set-nx-px"}
 
         lock["watchdog"] = self.chance(0.3)
         if self.topology == "redlock":
