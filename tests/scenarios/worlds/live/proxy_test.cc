@@ -59,7 +59,8 @@ TEST(Proxy, AliasReplacesTheHostOnlyInRepliesThatNameAServer) {
   LinkedServer fixture;
   const std::string port = std::to_string(fixture.redis->port());
   const ProxyLink& link =
-      fixture.proxy.open_alias("B-n1", fixture.redis->port(), {"127.1.2.3", {port}});
+      fixture.proxy.open_alias("B-n1", SocketAddress::loopback(fixture.redis->port()),
+                               Framing::commands, {"127.1.2.3", {port}}, fixture.redis->port());
   EXPECT_EQ(link.port(), fixture.redis->port());
 
   CommandConnection client{link.host(), link.port()};

@@ -1,5 +1,6 @@
 #include "scenarios/src/worlds/live/client/live_client.h"
 
+#include <dlfcn.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -7,6 +8,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <optional>
 #include <sstream>
 #include <string>
@@ -221,6 +223,12 @@ int run_live_client(int events) {
   if (!std::holds_alternative<Scenario>(parsed)) return 2;
   const Scenario scenario = with_key_prefix(
       model::for_live_run(std::get<Scenario>(parsed), config->scale), config->key_prefix);
+
+  // The loader only warns if it cannot preload a library. Lookups would then go to the real DNS.
+  if (moves_a_name(scenario) && dlsym(RTLD_DEFAULT, "holdfast_host_shim") == nullptr) {
+    std::fputs("cannot preload holdfast-host-shim.so; install Holdfast again\n", stderr);
+    return 2;
+  }
 
   // These are declared before the loop, because suspended tasks use them until it is destroyed.
   std::optional<DriftingEnv> env;

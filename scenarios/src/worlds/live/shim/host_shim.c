@@ -20,6 +20,8 @@
 
 #include "host_page.h"
 
+const int holdfast_host_shim = 1; /* Tells a process that it has loaded this library. */
+
 static struct holdfast_host_page* page;
 
 static uint32_t name_count(void) { return page == NULL ? 0 : page->names; }
