@@ -37,7 +37,7 @@ def test_promotion_takes_over_the_address_to_which_the_name_has_moved():
 
 
 def test_own_dns_query_gives_no_verdict():
-    result = run_scenario(with_driver(asks_dns=True), "--allow-exec", "--world=live", status=3)
+    result = run_scenario(with_driver(asks_dns=True) | {"worlds": ["live"]}, "--allow-exec", "--world=live", status=3)
     assert "a driver sends its own DNS queries" in result.text
 
 
