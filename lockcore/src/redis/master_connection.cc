@@ -254,9 +254,9 @@ Task<void> MasterConnection::discover(std::shared_ptr<MasterConnection> self, Du
     Sentinels::Result result = co_await Sentinels::find_master(self->sentinels_, timeout, limit);
     routine = false;
     if (self->closed_) break;
-    if (result.outdated && self->is_up()) {
-      co_await verify_role(self, timeout);
-      if (self->is_up()) result.master.reset();
+    if (result.outdated) {
+      const bool is_kept = co_await keep_master(self, timeout);
+      if (is_kept) result.master.reset();
     }
     if (result.master) {
       self->sentinels_->accept(result);
@@ -290,19 +290,27 @@ Task<void> MasterConnection::discover(std::shared_ptr<MasterConnection> self, Du
   if (!self->queue_.empty()) self->start_discovery(kInitialTimeout, false);
 }
 
-// Closes the session if ROLE shows that its server is no longer a master. Only then is a Sentinel
-// reply with an outdated epoch followed.
-Task<void> MasterConnection::verify_role(std::shared_ptr<MasterConnection> self, Duration timeout) {
+// Stays with the master that this or another connection of the client uses. Returns false if there
+// is none, or if ROLE shows that it was demoted. Only then is an outdated Sentinel followed.
+Task<bool> MasterConnection::keep_master(std::shared_ptr<MasterConnection> self, Duration timeout) {
+  if (!self->is_up()) {
+    const std::optional<Endpoint> in_use = self->sentinels_->master_in_use();
+    if (!in_use) co_return false;
+    co_return co_await switch_to(self, *in_use, timeout);
+  }
+
   const std::shared_ptr<RedisClient> client = self->session_->client;
   const Instant until = self->env_.now() + timeout;
   Command query = {"ROLE"};
   const CallResult role = co_await Call(*client, std::move(query), until);
   const bool demoted = role.answered() && !is_master_reply(role);
   if (demoted && self->is_up() && self->session_->client == client) self->close_session();
+  co_return self->is_up();
 }
 
-// Connects to `target` and verifies its role. Closes the old session even if that fails.
-Task<void> MasterConnection::switch_to(std::shared_ptr<MasterConnection> self, Endpoint target,
+// Connects to `target` and verifies its role. Closes the old session even if that fails. Returns
+// false only if the server has replied that it is not a master.
+Task<bool> MasterConnection::switch_to(std::shared_ptr<MasterConnection> self, Endpoint target,
                                        Duration timeout) {
   const bool address_changed =
       self->session_ != nullptr && !same_address(self->session_->endpoint, target);
@@ -311,7 +319,7 @@ Task<void> MasterConnection::switch_to(std::shared_ptr<MasterConnection> self, E
   const Instant until = self->env_.now() + timeout;
   Command query = {"ROLE"};
   const CallResult role = co_await Call(*session->client, std::move(query), until);
-  if (self->closed_) co_return;
+  if (self->closed_) co_return true;
   const std::string where = format_address(session->endpoint) + " (reported by Sentinel) ";
   if (is_master_reply(role) && session->up && !session->ended) {
     self->adopt(std::move(session));
@@ -323,6 +331,7 @@ Task<void> MasterConnection::switch_to(std::shared_ptr<MasterConnection> self, E
   } else {
     self->set_error(where + "is unavailable: " + role.reply.text);
   }
+  co_return !role.answered() || is_master_reply(role);
 }
 
 bool MasterConnection::is_connected_to(const Endpoint& endpoint) const {

@@ -76,10 +76,10 @@ class MasterConnection final : public RedisClient,
   void start_discovery(Duration timeout, bool routine);
   static Task<void> discover(std::shared_ptr<MasterConnection> self, Duration timeout,
                              bool routine);
-  static Task<void> verify_role(std::shared_ptr<MasterConnection> self, Duration timeout);
-  static Task<void> switch_to(std::shared_ptr<MasterConnection> self, Endpoint target,
+  static Task<bool> keep_master(std::shared_ptr<MasterConnection> self, Duration timeout);
+  static Task<bool> switch_to(std::shared_ptr<MasterConnection> self, Endpoint target,
                               Duration timeout);
-  bool is_connected_to(const Endpoint& endpoint) const;
+  bool is_connected_to(const Endpoint& endpoint) const override;
   void adopt(std::unique_ptr<Session> session);
   void close_session();
   void on_session_lost();

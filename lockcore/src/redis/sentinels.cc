@@ -116,6 +116,18 @@ Sentinels::Result Sentinels::parse(const Sentinel& sentinel,
   return result;
 }
 
+void Sentinels::accept(const Result& result) {
+  epoch_ = result.epoch;
+  accepted_ = result.master;
+}
+
+std::optional<Endpoint> Sentinels::master_in_use() const {
+  for (const Follower* const follower : followers_) {
+    if (accepted_ && follower->is_connected_to(*accepted_)) return accepted_;
+  }
+  return std::nullopt;
+}
+
 void Sentinels::prefer(const Sentinel& sentinel) {
   const auto it = std::find_if(all_.begin(), all_.end(),
                                [&](const auto& one) { return one.get() == &sentinel; });

@@ -26,6 +26,7 @@ class Sentinels {
    public:
     // Called when the master may have changed. Must not call Sentinels synchronously.
     virtual void on_failover_hint() = 0;
+    virtual bool is_connected_to(const Endpoint& endpoint) const = 0;
 
    protected:
     ~Follower() = default;
@@ -50,7 +51,9 @@ class Sentinels {
                                   std::size_t limit);
   std::size_t count() const noexcept { return all_.size(); }
   // Makes the epoch of `result` the reference for later replies, even if it is outdated.
-  void accept(const Result& result) noexcept { epoch_ = result.epoch; }
+  void accept(const Result& result);
+  // Returns the master of the last accepted reply, if a follower is still connected to it.
+  std::optional<Endpoint> master_in_use() const;
 
   void join(Follower& follower) { followers_.push_back(&follower); }
   void leave(Follower& follower) noexcept { std::erase(followers_, &follower); }
@@ -78,7 +81,8 @@ class Sentinels {
   const Endpoint master_;
   std::vector<std::unique_ptr<Sentinel>> all_;  // In query order: most recent responder first.
   std::vector<Follower*> followers_;
-  std::uint64_t epoch_ = 0;  // The config epoch of the last accepted reply.
+  std::uint64_t epoch_ = 0;           // The config epoch of the last accepted reply.
+  std::optional<Endpoint> accepted_;  // The master in that reply.
 };
 
 }  // namespace holdfast
