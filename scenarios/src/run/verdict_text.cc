@@ -115,7 +115,7 @@ std::string runs_text(const Scenario& scenario, const ScenarioResult& result, co
 // clause about the first unexpected reply, or "".
 std::string uncontended_failure_text(const Scenario& scenario) {
   const model::Protocol& protocol = *scenario.lock.protocol();
-  sim::FakeRedis redis;
+  sim::FakeRedis redis(scenario.servers.front().version.value_or(sim::kDefaultVersion));
   clients::ProtocolArgs use{"key", "token", protocol.lease};
   use.permits = scenario.lock.permits;
 
