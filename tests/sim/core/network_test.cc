@@ -46,6 +46,25 @@ TEST(Network, CarriesACallAndItsReplyWithLatencyBothWays) {
   EXPECT_LE(fixture.times[2], 3s + 4ms);
 }
 
+TEST(Network, KilledServerSometimesAcceptsAnImmediateReconnect) {
+  const auto connection_counts = [](CrashKind kind) {
+    std::set<std::uint64_t> counts;
+    for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+      WorldFixture fixture(seed);
+      fixture.start_both();
+      fixture.call_at(1s, kA, "get", "n1", kGet, 250ms);
+      fixture.at_time(2s, [&] { fixture.world.server(kN1).crash(kind); });
+      fixture.run(3s);
+      const auto client = fixture.world.process(kA).env().connect({"n1"}, Role::commands);
+      EXPECT_TRUE(client->is_disconnected());
+      counts.insert(client->generation());
+    }
+    return counts;
+  };
+  EXPECT_EQ(connection_counts(CrashKind::kill), (std::set<std::uint64_t>{1, 2}));
+  EXPECT_EQ(connection_counts(CrashKind::power_loss), std::set<std::uint64_t>{1});
+}
+
 TEST(Network, ClassifiesRejectedCommandsAsNotExecuted) {
   WorldFixture fixture;
   fixture.start_both();
