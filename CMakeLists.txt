@@ -56,11 +56,16 @@ endif()
 # Assigns the sources of `target` to unity groups of about twenty files, which cuts build time to a quarter.
 # Names in anonymous namespaces must therefore be unique within a target. A hash of the file name
 # selects the group, so adding a file rarely rebuilds the other groups.
+# An optional second argument is the largest size of a group, for a target with small files.
 function(holdfast_group_sources target)
+  set(most 24)
+  if(ARGC GREATER 1)
+    set(most ${ARGV1})
+  endif()
   get_target_property(sources ${target} SOURCES)
   list(LENGTH sources count)
   set(groups 1)
-  while(count GREATER 24)
+  while(count GREATER most)
     math(EXPR groups "2 * ${groups}")
     math(EXPR count "${count} / 2")
   endwhile()

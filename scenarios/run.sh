@@ -12,7 +12,7 @@ source scenarios/package/packages.sh
 install_missing $program_packages
 if [ -x build/release/holdfast ]; then echo "Updating the build..."; else echo "Building Holdfast..."; fi
 quietly cmake --preset release
-cmake --build --preset release --target holdfast holdfast_{clock,host}_shim
+cmake --build --preset release --parallel "$(build_jobs)" --target holdfast holdfast_{clock,host}_shim
 
 holdfast=build/release/holdfast
 status=0

@@ -13,6 +13,7 @@ include(package/check_lua.cmake)
 file(GLOB_RECURSE sim_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sim_sources EXCLUDE REGEX "/sim/(os|runtime)/[^/]+$")
 holdfast_library(holdfast_sim ${sim_sources})
+holdfast_group_sources(holdfast_sim 64)
 add_library(holdfast::sim ALIAS holdfast_sim)
 target_link_libraries(holdfast_sim PUBLIC holdfast_lockcore holdfast_history holdfast::md
   PRIVATE holdfast::lua holdfast::context)

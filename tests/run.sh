@@ -62,7 +62,8 @@ build() {  # preset, targets...
   [ -e "build/$1/CMakeCache.txt" ] || options+=(-DHOLDFAST_WERROR=ON)
   quietly cmake --preset "$1" "${options[@]}"
   local log=build/$1/build.log
-  with_progress "build steps" "$log" cmake --build --preset "$1" --target "${@:2}" || { cat "$log" >&2; return 1; }
+  with_progress "build steps" "$log" cmake --build --preset "$1" --parallel "$(build_jobs)" --target "${@:2}" ||
+    { cat "$log" >&2; return 1; }
 }
 
 install_from_conda_forge() {  # prefix, package

@@ -15,6 +15,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 prefix=$work/prefix
 bundled=$prefix/lib/holdfast/bundled
+[ -x "$1/holdfast-lock-driver" ] || quietly cmake --build "$1" --target holdfast_lock_driver
 quietly cmake --install "$1" --prefix "$prefix" --strip
 version=$("$prefix/bin/holdfast" --version | awk '{ print $2 }')
 processor=$(uname -m)

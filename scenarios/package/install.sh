@@ -14,6 +14,6 @@ install_missing $program_packages
 [ "$1" != --dependencies ] || exit 0
 echo "Building Holdfast..."
 quietly cmake --preset release
-quietly cmake --build --preset release --target holdfast
+quietly cmake --build --preset release --parallel "$(build_jobs)" --target holdfast holdfast_lock_driver
 quietly cmake --install build/release --prefix "$prefix"
 echo "Installed $prefix/bin/holdfast"

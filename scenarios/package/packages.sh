@@ -96,6 +96,18 @@ install_without_service() (
   install_missing "$@"
 )
 
+# Prints how many compilers may run at once: one for each core, if each can have 1.5 GB of free memory.
+# The largest unit needs about that much. CMAKE_BUILD_PARALLEL_LEVEL overrides the result.
+build_jobs() {
+  local bytes limit jobs
+  bytes=$(($(sed -n 's/^MemAvailable: *\([0-9]*\).*/\1/p' /proc/meminfo) * 1024))
+  limit=$(cat /sys/fs/cgroup/memory.max 2>/dev/null || true)  # That of a container, or "max".
+  [[ ! $limit =~ ^[0-9]+$ ]] || [ "$limit" -ge "$bytes" ] || bytes=$limit
+  jobs=$((bytes / 1500000000))
+  [ "$jobs" -le "$(nproc)" ] || jobs=$(nproc)
+  echo "${CMAKE_BUILD_PARALLEL_LEVEL:-$((jobs > 0 ? jobs : 1))}"
+}
+
 # Runs a command and prints its output only if it fails.
 quietly() {
   local log

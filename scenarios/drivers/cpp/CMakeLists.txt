@@ -20,7 +20,9 @@ target_link_libraries(holdfast_lock_driver PRIVATE holdfast_warnings holdfast_dr
 target_compile_options(holdfast_lock_driver PRIVATE -O0)
 set_target_properties(holdfast_lock_driver PROPERTIES OUTPUT_NAME holdfast-lock-driver
   RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
-add_dependencies(holdfast holdfast_lock_driver)
+if(HOLDFAST_TESTS OR HOLDFAST_BENCH)  # The first command of the README needs no driver.
+  add_dependencies(holdfast holdfast_lock_driver)
+endif()
 
 install(TARGETS holdfast_lock_driver DESTINATION lib/holdfast)
 install(TARGETS holdfast_driver EXPORT holdfast-driver ARCHIVE DESTINATION lib/holdfast

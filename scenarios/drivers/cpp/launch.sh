@@ -5,6 +5,11 @@ drivers=${here%/*}
 . "$drivers/state.sh"
 run() { exec ${HOLDFAST_RUNTIME:+"$HOLDFAST_RUNTIME"} "$1"; }
 
+if [ ! -e "$HOLDFAST_LIB/libholdfast_driver.a" ]; then
+  echo "this build has no support for C++ drivers; run: cmake --build '$HOLDFAST_LIB' --target holdfast_lock_driver" >&2
+  exit 127
+fi
+
 # A shipped driver was built with Holdfast.
 [ "${1%/*}" != "$here/drivers" ] || run "$HOLDFAST_LIB/$(basename "$1" .cc)-driver"
 

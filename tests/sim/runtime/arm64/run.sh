@@ -19,7 +19,7 @@ cross_compile() {
     -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_SYSROOT="$root" \
     -DCMAKE_C_COMPILER=aarch64-linux-gnu-gcc -DCMAKE_CXX_COMPILER=aarch64-linux-gnu-g++ \
     -DCMAKE_FIND_ROOT_PATH_MODE_{INCLUDE,LIBRARY,PACKAGE}=ONLY -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER
-  quietly cmake --build "$work/build" --target holdfast holdfast_{probe_driver,deny_call}
+  quietly cmake --build "$work/build" --target holdfast holdfast_{lock_driver,probe_driver,deny_call}
 }
 
 # The host compiles the Go drivers and Python's library, because the emulator is far slower. Java
@@ -30,7 +30,7 @@ pack_files() {
   cp "$here/init" "$guest"
   cp "$work"/build/{holdfast,holdfast-runtime} "$here/fingerprints_test.py" "$guest/holdfast"
   cp --parents tests/sim/runtime/runtime_test.py tests/support/harness/*.py "$guest/holdfast"
-  cp "$work"/build/tests/sim/runtime/holdfast_{probe_driver,deny_call} "$guest/holdfast/tests/sim/runtime"
+  cp "$work"/build/tests/sim/runtime/holdfast_{lock_driver,probe_driver,deny_call} "$guest/holdfast/tests/sim/runtime"
   git ls-files -z --cached --others --exclude-standard scenarios ':!*CMakeLists.txt' |
     xargs -0 cp --parents -t "$guest/holdfast/share/holdfast"
   XDG_DATA_HOME=$guest/root/.local/share GOARCH=arm64 npm_config_cpu=arm64 \
