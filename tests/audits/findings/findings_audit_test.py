@@ -1,0 +1,54 @@
+"""Audits the reasons and the advice of reports: a sample by default, and the whole catalogue as a long test."""
+
+import random
+import shutil
+from pathlib import Path
+
+import advised_fixes
+import irrelevant_faults
+import pytest
+from harness.program import CATALOGUE, LOCKS, PROGRAM, holdfast
+from scenario_runs import load
+
+FILES = {file.stem: file for file in sorted(CATALOGUE.glob("*/*.json"))}
+
+
+def catalogue_with_sample(*sample):
+    assert set(sample) <= set(FILES)
+    return [pytest.param(file, id=name, marks=[] if name in sample else pytest.mark.long) for name, file in FILES.items()]
+
+
+def complaints(results):
+    return [complaint for _, complaint in results if complaint]
+
+
+@pytest.mark.parametrize("file", catalogue_with_sample("semaphore-count-then-add", "setnx-only-crash", "failover-loses-lock"))
+def test_irrelevant_faults_change_no_label(file):
+    assert not complaints(irrelevant_faults.audit(PROGRAM, file))
+
+
+@pytest.mark.drivers
+@pytest.mark.parametrize("name", ["js-double-count", "js-renew-by-set", "js-timestamp-token", "js-watchdog-survives",
+                                  "js-missed-wakeup", "py-orphan-renewed"])
+def test_irrelevant_faults_change_no_finding_of_a_planted_lock(name):
+    shutil.copytree(LOCKS / "planted", ".", dirs_exist_ok=True)
+    holdfast(f"test bug-{name}.json --fail-fast --jobs=1", status=1)
+    findings = list(Path().glob("*.findings/*.json"))
+    assert findings
+    for file in findings:
+        assert not complaints(irrelevant_faults.audit(PROGRAM, file))
+
+
+@pytest.mark.parametrize("file", catalogue_with_sample("failover-loses-lock", "fast-server-clock", "task-runs-twice"))
+def test_advised_fixes_work(file):
+    assert not complaints(advised_fixes.audit(PROGRAM, file))
+
+
+def test_useless_fix_is_refuted():
+    fix = {"name": "watchdog", "change": "watchdog: true"}
+    assert complaints(advised_fixes.attack(PROGRAM, load(FILES["gc-pause"]), "mutual-exclusion", fix, random.Random(1)))
+
+
+def test_fix_that_blocks_the_lock_is_refuted():
+    fix = {"name": "minimum hold", "change": "min_hold: 1h"}
+    assert complaints(advised_fixes.attack(PROGRAM, load(FILES["task-runs-twice"]), "runs-once", fix, random.Random(1)))
