@@ -9,6 +9,7 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <nss.h>
+#include <resolv.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -108,6 +109,30 @@ ssize_t sendmsg(int descriptor, const struct msghdr* message, int flags) {
   if (refuse_dns(message->msg_name, message->msg_namelen)) return -1;
   return syscall(SYS_sendmsg, descriptor, message, flags);
 }
+
+int sendmmsg(int descriptor, struct mmsghdr* messages, unsigned count, int flags) {
+  for (unsigned i = 0; i < count; ++i) {
+    if (refuse_dns(messages[i].msg_hdr.msg_name, messages[i].msg_hdr.msg_namelen)) return -1;
+  }
+  return (int)syscall(SYS_sendmmsg, descriptor, messages, count, flags);
+}
+
+/* The resolver of libc makes its system calls itself, so its entry points must refuse. */
+#define REFUSE_QUERY(function, parameters, arguments)            \
+  int function parameters {                                      \
+    if (name_count() == 0) return LIBC(function) arguments;      \
+    __atomic_store_n(&page->has_tried_dns, 1, __ATOMIC_RELAXED); \
+    h_errno = NO_RECOVERY;                                       \
+    return -1;                                                   \
+  }
+#define QUERY const char *name, int family, int type, unsigned char *answer, int size
+#define PACKET const unsigned char *query, int length, unsigned char *answer, int size
+REFUSE_QUERY(res_query, (QUERY), (name, family, type, answer, size))
+REFUSE_QUERY(res_search, (QUERY), (name, family, type, answer, size))
+REFUSE_QUERY(res_send, (PACKET), (query, length, answer, size))
+REFUSE_QUERY(res_nquery, (res_state state, QUERY), (state, name, family, type, answer, size))
+REFUSE_QUERY(res_nsearch, (res_state state, QUERY), (state, name, family, type, answer, size))
+REFUSE_QUERY(res_nsend, (res_state state, PACKET), (state, query, length, answer, size))
 
 static uint16_t routed_port(uint16_t port) {
   const uint32_t routes = page == NULL ? 0 : __atomic_load_n(&page->routes, __ATOMIC_ACQUIRE);
