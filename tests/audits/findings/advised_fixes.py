@@ -61,11 +61,20 @@ def shifted(scenario, draw):
     return {"network": {"latency": {"median": "300us", "p99": "2ms"}}} | scenario | {"faults": faults}
 
 
+def prolonged(scenario):
+    """Triples the jobs and the waits, and lets crashed servers return soon. A fix that only refuses the lock then fails."""
+    text = re.sub(r'"(work|wait)": "(.*?)"', lambda step: f'"{step[1]}": "{duration(3 * seconds(step[2]))}"', json.dumps(scenario))
+    faults = [{"restart_after": "3s"} | fault if fault.get("crash") in scenario["servers"] else fault for fault in scenario["faults"]]
+    return json.loads(text) | {"faults": faults}
+
+
 def healed(scenario, until):
     """Ends every fault by twice `until`, and adds a rival that comes after that."""
     promoted = [fault["promote"] for fault in scenario["faults"] if "promote" in fault]
     faults = []
     for fault in scenario["faults"]:
+        if promoted and "replica_of" in fault:  # With the fix, the promotion that it follows may never happen.
+            continue
         if {"pause", "partition", "delay", "error", "slow_fsync", "rate_ppm", "freeze"} & set(fault):
             fault = {"for": duration(until)} | fault
         if "crash" in fault and fault["crash"] in scenario["servers"] and not promoted:
@@ -85,16 +94,20 @@ def healed(scenario, until):
 
 
 def attack(program, scenario, harm, fix, draw):
-    """Yields two scenarios with the fix, each with a complaint or "". `harm` is the check that it should satisfy."""
+    """Yields scenarios with the fix, each with a complaint or "". `harm` is the check that it should satisfy."""
     fixed = copy.deepcopy({key: value for key, value in scenario.items() if key not in ("expect", "requires")})
     apply(fix, fixed)
     seed = f"--seed={draw.randrange(10_000, 1_000_000)}"
     until = seconds(fixed.get("until", "60s"))
 
-    moved = shifted(fixed, draw) | {"until": duration(2 * until)}
-    result = run(program, moved, seed, "--seeds=30")
-    runs = next(one["violated"] for one in result["invariants"] if one["invariant"] == harm)
-    yield moved, f"with {fix['name']}, {runs} runs from {seed} on violate {harm}" if runs else ""
+    variants = [shifted(fixed, draw) | {"until": duration(3 * until)}]
+    text = json.dumps(fixed)
+    if re.search('"watchdog": true|"renew"', text) and '"sentinels"' in text and '"restart"' not in text:
+        variants.append(prolonged(variants[0]))
+    for variant in variants:
+        result = run(program, variant, seed, "--seeds=30")
+        runs = next(one["violated"] for one in result["invariants"] if one["invariant"] == harm)
+        yield variant, f"with {fix['name']}, {runs} runs from {seed} on violate {harm}" if runs else ""
 
     late = healed(fixed, until)
     is_blocked = "missed_facts" in run(program, late, seed, "--seeds=3")
