@@ -125,13 +125,13 @@ int sendmmsg(int descriptor, struct mmsghdr* messages, unsigned count, int flags
     h_errno = NO_RECOVERY;                                       \
     return -1;                                                   \
   }
-#define QUERY const char *name, int family, int type, unsigned char *answer, int size
+#define QUESTION const char *name, int family, int type, unsigned char *answer, int size
 #define PACKET const unsigned char *query, int length, unsigned char *answer, int size
-REFUSE_QUERY(res_query, (QUERY), (name, family, type, answer, size))
-REFUSE_QUERY(res_search, (QUERY), (name, family, type, answer, size))
+REFUSE_QUERY(res_query, (QUESTION), (name, family, type, answer, size))
+REFUSE_QUERY(res_search, (QUESTION), (name, family, type, answer, size))
 REFUSE_QUERY(res_send, (PACKET), (query, length, answer, size))
-REFUSE_QUERY(res_nquery, (res_state state, QUERY), (state, name, family, type, answer, size))
-REFUSE_QUERY(res_nsearch, (res_state state, QUERY), (state, name, family, type, answer, size))
+REFUSE_QUERY(res_nquery, (res_state state, QUESTION), (state, name, family, type, answer, size))
+REFUSE_QUERY(res_nsearch, (res_state state, QUESTION), (state, name, family, type, answer, size))
 REFUSE_QUERY(res_nsend, (res_state state, PACKET), (state, query, length, answer, size))
 
 static uint16_t routed_port(uint16_t port) {
