@@ -171,6 +171,17 @@ struct Demand {
   Interval time;
 };
 
+// Returns true if two calls within one TTL both found the lock taken, and nobody got it in between.
+bool has_stayed_taken(const CheckContext& context, const Grant& first, const Grant& second) {
+  constexpr auto kTaken = history::AcquireOutcome::taken;
+  const auto& grants = context.timeline.of_lock[first.lock].acquired;
+  const auto returned = [&](GrantIndex one) { return context.grant(one).returned.at; };
+  const auto next = std::ranges::upper_bound(grants, first.called.at, {}, returned);
+  return first.acquire_outcome == kTaken && second.acquire_outcome == kTaken &&
+         second.called.at - first.returned.at < first.setup->ttl &&
+         (next == grants.end() || context.grant(*next).sent.at > second.returned.at);
+}
+
 // Returns a demand for each acquire call, ordered like Timeline::calls. A caller that soon repeats
 // a failed call wants the lock in between, too. A rejected grant is a failed call that lasts for
 // its whole job.
@@ -187,7 +198,8 @@ std::vector<Demand> list_demands(const CheckContext& context, const std::set<Gra
     const bool is_retry = previous != nullptr &&
                           (!previous->acquired || rejected.contains(previous->id)) &&
                           previous->same_owner(call) && previous->lock == call.lock &&
-                          time.begin - demands.back().time.end <= pause;
+                          (time.begin - demands.back().time.end <= pause ||
+                           has_stayed_taken(context, *previous, call));
     if (is_retry) {
       demands.back().time.end = time.end;
     } else {

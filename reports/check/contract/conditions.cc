@@ -43,10 +43,14 @@ Needs broken_by(const Fault& fault) {
   HOLDFAST_UNREACHABLE();
 }
 
-// Returns false if the fault's process first calls a lock after the time `at`.
-bool is_involved(const Run& run, const Fault& fault, Nanos at) {
-  const auto first = std::ranges::find(run.turns, fault.process, &Turn::process);
-  return first == run.turns.end() || first->acquire.begin <= at;
+// Returns true if the fault's process had called a lock by the time `at`. If `harmed` is set, it
+// must have called that turn's lock. An application has no turns.
+bool is_involved(const Run& run, const Fault& fault, Nanos at, const Turn* harmed = nullptr) {
+  return run.turns.empty() || std::ranges::any_of(run.turns, [&](const Turn& turn) {
+           return turn.process == fault.process && turn.acquire.begin <= at &&
+                  (harmed == nullptr ||
+                   run.locks[turn.lock].group == run.locks[harmed->lock].group);
+         });
 }
 
 // The accumulated errors of the clocks, in nanoseconds. A later correction of a clock does not
@@ -240,12 +244,13 @@ Excuse moved_deadline(const Run& run, const Turn& holder, Interval time) {
   return has_moved ? Excuse::client_clock : Excuse::none;
 }
 
-bool has_wall_clock_jumped(const Run& run, Nanos at) {
+bool has_wall_clock_jumped(const Run& run, const Turn* harmed, Nanos at) {
   std::map<ActorId, double> totals;
   for (const Fault& fault : run.faults) {
     if (!fault.is(Type::step) || fault.node != 0 || fault.begin > at) continue;
     totals[fault.process] += std::abs(static_cast<double>(fault.size));
-    if (totals[fault.process] > check::kSchedulingDelay && is_involved(run, fault, at)) return true;
+    if (totals[fault.process] > check::kSchedulingDelay && is_involved(run, fault, at, harmed))
+      return true;
   }
   return false;
 }

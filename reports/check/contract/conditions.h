@@ -109,6 +109,7 @@ Excuse wrong_clock(const Run& run, Nanos at, Nanos tolerance);
 Excuse moved_deadline(const Run& run, const Turn& holder, Interval time);
 // Returns true if the jumps of a caller's wall clock add up to more than a scheduling delay by
 // `at`.
-bool has_wall_clock_jumped(const Run& run, Nanos at);
+// If `harmed` is not null, only the callers of its lock count.
+bool has_wall_clock_jumped(const Run& run, const Turn* harmed, Nanos at);
 
 }  // namespace holdfast::contract

@@ -330,7 +330,7 @@ std::vector<Breach> judge(const Run& run) {
   // Excuse each breach that follows a jump of a client's wall clock, because a lock that reads that
   // clock can go wrong in any way after a jump.
   for (Breach& breach : found) {
-    if (breach.excuse == Excuse::none && has_wall_clock_jumped(run, breach.time.end)) {
+    if (breach.excuse == Excuse::none && has_wall_clock_jumped(run, breach.turn, breach.time.end)) {
       breach.excuse = Excuse::wall_clock;
     }
   }

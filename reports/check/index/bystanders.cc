@@ -7,8 +7,11 @@ namespace {
 
 // Returns true if the reply to the command can depend on the state of a replica.
 bool asks_about_replicas(const history::Message& command) {
-  return command.text.starts_with("WAIT") || command.text.starts_with("INFO") ||
-         command.text.starts_with("ROLE");
+  const auto asks = [](std::string_view text) {
+    return text.starts_with("WAIT") || text.starts_with("INFO") || text.starts_with("ROLE") ||
+           text.starts_with("SENTINEL") || text == "...";  // The last stands for omitted calls.
+  };
+  return asks(command.text) || std::ranges::any_of(command.calls, asks);
 }
 
 }  // namespace

@@ -226,8 +226,7 @@ Turn turn_of_grant(const history::Setup& setup, const Grant& grant) {
           .was_cancelled = grant.acquire_outcome == AcquireOutcome::cancelled ||
                            grant.acquire_outcome == AcquireOutcome::invalid,
           .fencing_token = grant.fencing_token,
-          .left = std::min(has_left ? limited(grant.section.end) : kNever,
-                           time_or_never(grant.release_called)),
+          .left = has_left ? limited(grant.section.end) : kNever,
           .crashed = time_or_never(grant.crashed)};
 }
 

@@ -6,6 +6,7 @@
 #include <boost/algorithm/string/trim.hpp>
 #include <filesystem>
 #include <fstream>
+#include <ranges>
 #include <sstream>
 
 #include "reports/check/record/record.h"
@@ -114,16 +115,18 @@ const history::Event* error_behind(const report::ViolationRun& run) {
   return found == run.history.events.end() ? nullptr : &*found;
 }
 
-// Returns true if the last unindented statement up to the frame begins a class, other than a
-// Driver.
+// Returns true if the last unindented statement up to the frame begins a class that is named
+// like a lock, and not like a driver.
 bool is_in_class_of_lock(const Frame& frame) {
-  static const RE2 statement(R"(^[\w$])"), begins_class(R"(^(\w+ )*(class|record) )");
+  static const RE2 statement(R"(^[\w$])"), begins_class(R"(^(\w+ )*(class|record) (\w+))");
   std::ifstream file(frame.file);
   std::string line, outermost;
   for (std::uint32_t number = 1; number <= frame.line && std::getline(file, line); ++number) {
     if (RE2::PartialMatch(line, statement)) outermost = line;
   }
-  return RE2::PartialMatch(outermost, begins_class) && outermost.find("Driver") == outermost.npos;
+  std::string name;
+  return RE2::PartialMatch(outermost, begins_class, nullptr, nullptr, &name) &&
+         names_a_lock(name) && outermost.find("Driver") == outermost.npos;
 }
 
 }  // namespace
@@ -145,10 +148,20 @@ bool comes_from_lock(const model::Scenario& scenario, const history::History& hi
                      const history::Event& error) {
   const model::DriverSpec* const driver = driver_behind(scenario, error);
   if (driver == nullptr || !external::describe(scenario, *driver).stacks) return false;
+
+  // An installed library that throws before it has got a reply may have rejected an argument.
+  const auto called =
+      std::ranges::find_if(history.events | std::views::reverse, [&](const history::Event& one) {
+        using enum history::Kind;
+        return one.seq < error.seq && one.is(acquire_called, renewal_sent, release_called);
+      });
+  const bool has_asked = std::ranges::any_of(history.messages, [&](const history::Message& one) {
+    return one.sent >= called->at && one.answered == error.at;
+  });
   return std::ranges::any_of(frames_of_error(scenario, history, error), [&](const Frame& frame) {
     std::error_code has_no_source;
-    return !std::filesystem::equivalent(frame.file, driver->file, has_no_source) ||
-           is_in_class_of_lock(frame);
+    const bool is_in_driver = std::filesystem::equivalent(frame.file, driver->file, has_no_source);
+    return is_in_driver ? is_in_class_of_lock(frame) : has_asked || is_users(frame);
   });
 }
 

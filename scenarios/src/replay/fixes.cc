@@ -280,7 +280,8 @@ constexpr auto kRemedies = std::to_array<Remedy>({
      report::FixScope::deployment},
 });
 
-// Helps only a holder that keeps running.
+// Helps only a holder that keeps running while it cannot renew. If a server loses the key instead,
+// a rival can come before the holder notices.
 constexpr Remedy kStopOnLoss{"stop on loss", "Stop working once the lease is lost",
                              "the work must be safe to interrupt", use_stop_on_loss};
 
@@ -789,8 +790,7 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
   std::vector<report::TestedFix> results;
   std::vector<Fix> fixes = applicable_fixes(scenario);
   using enum check::Excuse;
-  if (trial.follows(outage, long_work, watchdog_gives_up, failover, restart, eviction, server_clock,
-                    check::Cause::not_renewed)) {
+  if (trial.follows(outage, long_work, watchdog_gives_up, check::Cause::not_renewed)) {
     add_fix(scenario, kStopOnLoss, fixes);
   }
   if (trial.follows(check::Cause::early_unlock)) add_fix(scenario, kMinHold, fixes);

@@ -186,7 +186,10 @@ report::SourceLocation locate_harmed_call(const model::Scenario& scenario,
                     best->message->script.empty() ? report::name_of(*best->message) : "a script");
   };
   if (best != nullptr && (is_own || best->call_name() == name(kind))) locate_best();
-  if (location.stack.empty()) location = find_in_driver(*driver, kind);
+  if (location.stack.empty()) {
+    location = find_in_driver(*driver, kind);
+    location.note = fmt::format("The line only shows where the driver's {} begins.", name(kind));
+  }
   if (location.stack.empty() && best != nullptr) locate_best();
   if (location.stack.empty()) location.note.clear();
 

@@ -87,18 +87,22 @@ void add_excerpt(const Frame& frame, report::SourceLocation& location) {
 // installed lock, prefers a frame of that lock. Other packages, such as a cache, only pass commands
 // on.
 std::size_t choose_frame(const Frames& frames, const model::DriverSpec& driver) {
-  static const RE2 names_a_lock("(?i)(^|[^bc])lock|mutex|semaphore|lease|elect|leader");
   auto chosen = std::ranges::find_if(frames, is_users);
   if (chosen == frames.end()) return 0;
   if (chosen->file == driver.file) {
     chosen = std::find_if(frames.begin(), chosen, [](const Frame& frame) {
-      return RE2::PartialMatch(short_path(frame.file) + " " + frame.function, names_a_lock);
+      return names_a_lock(short_path(frame.file) + " " + frame.function);
     });
   }
   return static_cast<std::size_t>(chosen - frames.begin());
 }
 
 }  // namespace
+
+bool names_a_lock(const std::string& name) {
+  static const RE2 word("(?i)(^|[^bc])lock|mutex|semaphore|lease|elect|leader");
+  return RE2::PartialMatch(name, word);
+}
 
 std::string short_path(const std::string& file) {
   for (const std::string_view folder : kPackageFolders) {

@@ -12,6 +12,9 @@ namespace holdfast::replay {
 
 using Frames = std::vector<report::Frame>;
 
+// Returns true if the name of a file, class or function has a word such as "lock" or "mutex".
+bool names_a_lock(const std::string& name);
+
 // Returns the path that reports show: within its package, or from the working directory.
 std::string short_path(const std::string& file);
 

@@ -81,7 +81,7 @@ class StuckLock {
       return nullptr;
     }
 
-    std::erase_if(keys, [&](const auto& key) { return key.write.node != node; });
+    std::erase_if(keys, [&](const auto& key) { return key.node != node; });
     if (keys.empty())
       add(Row::Kind::command, server + " has no key, so no key blocks the lock there");
     std::ranges::stable_sort(keys, std::greater(), [&](const simulated::ServerKey& key) {
@@ -110,7 +110,7 @@ class StuckLock {
       return report::shortened(traffic::masked(history::token_text(bytes)), kWidth);
     };
     std::string text = fmt::format("{} has {} = {}", server, shown(key.name), shown(key.value));
-    const Nanos deadline = key.write.deadline();
+    const Nanos deadline = key.deadline;
     if (deadline == history::kNoTtl) text += ", without a TTL";
     if (deadline >= at_) text += ", which expires at " + report::seconds(deadline);
 
@@ -140,17 +140,21 @@ class StuckLock {
     return command.script.empty() ? report::name_of(command) : "a script";
   }
 
-  // Returns the acquire whose key the diagnosis blames, or else the last holder, or else the
-  // acquire behind `write`. May return null.
+  // Returns the acquire whose key the diagnosis blames, or else the one behind `write` if it
+  // has crashed or nobody has held the lock, or else the last holder. May return null.
   const report::Grant* find_owner(const history::Message* write) const {
     if (finding_.grant != 0 && finding_.grant != waiter_.index)
       return &record_.grants[finding_.grant];
+    const report::Grant* writer = write == nullptr ? nullptr : sent(*write).grant;
+    if (writer != nullptr && !writer->acquired &&
+        writer->time_of(writer->returned, INT64_MAX) >= at_)
+      writer = nullptr;
+    if (writer != nullptr && writer->crashed.happened()) return writer;
     for (const check::GrantIndex one :
          record_.of_lock[waiter_.lock].acquired | std::views::reverse) {
       if (record_.grants[one].returned.at <= at_) return &record_.grants[one];
     }
-    const report::Grant* const writer = write == nullptr ? nullptr : sent(*write).grant;
-    return writer == &waiter_ ? nullptr : writer;
+    return writer;
   }
 
   void add_release(const report::Grant& owner) {

@@ -31,6 +31,16 @@ bool has_same_line(const ExplainedExample& one, const ExplainedExample& other) {
   return blames_command(one) && blames_command(other) && line_of(one) == line_of(other);
 }
 
+// Returns true if a holder's call failed without a known cause, at the line of a faulty write.
+bool fails_at_line_of(const ExplainedExample& failed, const ExplainedExample& known) {
+  const report::SourceLocation &one = failed.run.location, &other = known.run.location;
+  const check::EventIndex write = known.finding.event;
+  return failed.finding.is(check::Cause::none) &&
+         failed.finding.check == check::Check::undisturbed_hold && !one.stack.empty() &&
+         !other.stack.empty() && one.stack[one.chosen] == other.stack[other.chosen] &&
+         write != check::kNoEvent && known.run.history.events[write].is_command();
+}
+
 // Returns true if the two findings show the same mistake.
 bool are_one_mistake(const ExplainedExample& one, const ExplainedExample& other) {
   // A key that is a prefix of another comes from a run that did not show the command.
@@ -40,7 +50,8 @@ bool are_one_mistake(const ExplainedExample& one, const ExplainedExample& other)
   };
   return are_same(one.finding.key(), other.finding.key()) ||
          are_same(one.first_bug, other.first_bug) || are_same(one.first_bug, other.finding.key()) ||
-         are_same(one.finding.key(), other.first_bug) || has_same_line(one, other);
+         are_same(one.finding.key(), other.first_bug) || has_same_line(one, other) ||
+         fails_at_line_of(one, other);
 }
 
 // Returns true if `repeated` is a weakness that only repeats the bug `known`: it has the same

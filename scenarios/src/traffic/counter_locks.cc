@@ -115,7 +115,8 @@ std::optional<Misuse> find_stuck_counter(const TappedRun& run,
         history::Pattern::no_ttl,
         acquire,
         fmt::format("The crash came between two changes of {}. No job ran in the last {}, "
-                    "and the copies kept asking for that key.",
+                    "and the copies kept asking for that key. Holdfast did not wait for a later "
+                    "clean-up; if you have one, accept this finding.",
                     span.key, report::span(kLastingOutage)),
         {{acquire, acquire}, {polls.front(), polls.front()}}};
   }

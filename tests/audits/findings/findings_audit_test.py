@@ -50,5 +50,5 @@ def test_useless_fix_is_refuted():
 
 
 def test_fix_that_blocks_the_lock_is_refuted():
-    fix = {"name": "minimum hold", "change": "min_hold: 1h"}
+    fix = {"name": "minimum hold", "change": "min_hold: 10m, max_hold: 1h"}
     assert complaints(advised_fixes.attack(PROGRAM, load(FILES["task-runs-twice"]), "runs-once", fix, random.Random(1)))

@@ -190,6 +190,7 @@ def test_call_that_always_throws_in_the_lock_is_a_bug(starter, old, new, error):
 
 @pytest.mark.parametrize("old, new", [
     ("release=lock.unlock", "release=lambda: client.hdel(request.key, 'owner')"),
+    ("release=lock.unlock", "release=client.lock(request.key).release"),  # A library throws before any command.
     ("try_lock(request.ttl)", "try_lock(0)"),
     ("MyLock(client, key)", "MyLock(None, key)")])
 def test_call_that_always_throws_because_of_the_driver_is_no_bug(starter, old, new):

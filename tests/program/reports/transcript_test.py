@@ -47,7 +47,7 @@ def test_long_silence_is_shown():
 def test_call_that_sent_nothing_shows_the_earlier_failure():
     scenario = {"clients": {"A": works("3s") + turn("6s", "0s"), "B": turn("1s", "0s")}}
     assert_label(run(home_made("busy-after-failed-release"), **scenario), "progress",
-                 r"A: release job -> failed 3\.00\d s script [^(]*\(home_made.py:\d+\) 9\.00\d s A: acquire job -> failed Page")
+                 r"A: release job -> failed 3\.00\d s script [^(]*\(home_made.py:\d+\) 9\.00\d s A: acquire job -> failed .*Why A")
     assert not run(home_made(""), **scenario).bugs
 
 
@@ -63,7 +63,7 @@ def test_callers_of_one_process_are_named_as_such():
     assert "B and C are callers in the same process" in run(home_made("bare-del"), clients=clients).text
 
 
-def test_renewal_that_is_never_sent_has_no_line():
+def test_renewal_that_is_never_sent_blames_no_command():
     result = search(driver("one_mistake", mistake="never-renews", watchdog=True))
     assert_bug(result, "not-renewed")
-    assert " line " not in result.text
+    assert "only shows where the driver's renewal begins" in result.text and not re.search("(?m)^ +> ", result.output)

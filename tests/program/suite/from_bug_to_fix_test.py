@@ -39,7 +39,7 @@ def test_worse_run_of_a_bug_replaces_the_first():
     write_lock("bare-del")
     text = holdfast(SEARCH, status=1).text
     assert f"BUG: {BUG} causes a failed hold" in text and text.count("BUG:") == 1
-    assert f"in a worse run: {BUG} causes two holders" in text
+    assert f"with a further id: {BUG} causes two holders" in text
     (finding,) = saved_findings().values()
     assert "two clients held" in finding
 

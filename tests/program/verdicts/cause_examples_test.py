@@ -69,7 +69,7 @@ EXAMPLES = {
     "pause": "gc-pause",
     "long-work": "expiry-during-outage",
     "outage": scenario(RENEWS, faults=[{"partition": ["A", "n1"], "at": "100ms", "for": "5s"}]),
-    "late-access": "read-before-lock",
+    "late-access": "commit-after-release",
     "failover": "failover-loses-lock",
     "unreachable": scenario(
         lock={"retry": "100ms"},

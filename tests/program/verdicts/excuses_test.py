@@ -177,7 +177,9 @@ def test_restart_excuses_a_lost_key_only_on_the_master(host, bugs):
 
 
 @pytest.mark.parametrize("steps, bugs", [([{"sleep": "6s"}], {"deleted-by-non-owner"}),
-                                         (turn("9s"), {"deleted-by-non-owner"}), (turn("200ms"), set())])
+                                         (turn("9s"), {"deleted-by-non-owner"}),
+                                         ([{"acquire": "other"}, {"sleep": "1s"}, {"release": "other"}], {"deleted-by-non-owner"}),
+                                         (turn("200ms"), set())])
 def test_wall_clock_excuses_only_what_follows_a_call_of_its_client(steps, bugs):
     lock = protocol(claim="none", clock="wall", release=[{"send": ["DEL", "$key"]}])
     assert run(lock, clients=LATE_RELEASE | {"Z": steps}, faults=[{"clock": "Z", "step": "20ms", "at": "100ms"}]).bugs == bugs
@@ -187,5 +189,6 @@ def test_dead_replica_excuses_a_stall_only_if_the_lock_waits_for_it():
     scenario = {"servers": {"n1": {}, "r": {"replica_of": "n1"}}, "clients": {"A": works("2s"), "B": turn("1s")},
                 "faults": [{"crash": "r", "at": "200ms"}, {"crash": "A", "at": "500ms"}]}
     assert run({"protocol": "setnx-only"}, **scenario).bugs == {"key-without-ttl"}
-    for waits in {"replicas": 1}, flawed(replicas=1):
+    counts = {"script": "return redis.call('INFO', 'replication'):find('connected_slaves:0') and 0 or 1", "expect": 1}
+    for waits in {"replicas": 1}, flawed(replicas=1), protocol(acquire=[counts, SET]):
         assert not run(waits, **scenario).bugs

@@ -544,9 +544,13 @@ TEST(Contract, OldestHolderIsForgottenAfterTenOverlaps) {
   Calls calls;
   for (ActorId client = 1; client <= 12; ++client) calls.holds(client, client * 100, 5'000);
   const std::vector<Breach> found = judge(calls.run);
-  ASSERT_EQ(found.size(), 11U);
-  EXPECT_EQ(found[9].turn->client, kA);
-  EXPECT_EQ(found[10].turn->client, kB);
+  const auto oldest_beside = [&](ActorId rival) {
+    return std::ranges::find(found, rival, [](const Breach& one) { return one.rival->client; })
+        ->turn->client;
+  };
+  ASSERT_EQ(found.size(), 55U + 10U);  // All pairs of eleven holders, and ten with the twelfth.
+  EXPECT_EQ(oldest_beside(11), kA);
+  EXPECT_EQ(oldest_beside(12), kB);
 }
 
 TEST(Contract, CancelledAcquireMayFailAtAnyTime) {

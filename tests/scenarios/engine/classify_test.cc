@@ -16,7 +16,12 @@ using namespace example_subjects;
 TEST(Classify, SeparatesBugsFromLimitsInTheCatalogue) {
   const Overrides expected{{"gc-pause", "limit-pause"},
                            {"work-longer-than-lease", "limit-long-work"},
-                           {"read-before-lock", "limit-late-access"},
+                           {"commit-after-release", "limit-late-access"},
+                           {"read-before-lock", "weakness-read-before-lock"},
+                           {"lock-too-fine", "weakness-different-keys"},
+                           {"task-runs-twice", "weakness-early-unlock"},
+                           {"transfer-crash", "weakness-sum"},
+                           {"transfer-all-crash", "weakness-sum"},
                            {"failover-loses-lock", "limit-failover"},
                            {"redlock-amnesia", "limit-restart"},
                            {"flushed-twice", "limit-eviction"},
@@ -30,7 +35,8 @@ TEST(Classify, SeparatesBugsFromLimitsInTheCatalogue) {
     simulated::SimRun run(model);
     const auto violations = classify(model, run.history(), run.run(1));
     if (violations.empty()) continue;
-    EXPECT_TRUE(model.lock.protocol() || violations.front().is_limit())
+    EXPECT_TRUE(model.lock.protocol() || violations.front().is_limit() ||
+                expected.contains(model.name))
         << file << ": " << violations.front().slug();
     if (!expected.contains(model.name)) continue;
     EXPECT_EQ(violations.front().slug(), expected.at(model.name));

@@ -1,8 +1,10 @@
 #include "scenarios/src/worlds/common/history_setup.h"
 
 #include <algorithm>
+#include <array>
 #include <boost/algorithm/string/predicate.hpp>
 #include <charconv>
+#include <functional>
 #include <utility>
 
 #include "reports/check/thresholds.h"
@@ -103,9 +105,12 @@ bool has_low_latency(const Scenario& scenario, const history::Setup& setup) {
 // Decides Setup::needs_all_servers. A live run does not show every server that a driver contacts.
 bool needs_all_servers(const Scenario& scenario, const history::Setup& setup) {
   const model::Protocol* const protocol = scenario.lock.protocol();
+  constexpr std::array kAboutReplicas{"WAIT", "Wait", "wait", "INFO", "Info",
+                                      "info", "ROLE", "Role", "role"};
   const auto counts_replicas = [](const auto& server) { return server.min_replicas_to_write > 0; };
   return scenario.cluster || scenario.lock.options.replicas > 0 ||
-         (protocol != nullptr && (protocol->uses("WAIT") || protocol->uses("wait"))) ||
+         (protocol != nullptr &&
+          std::ranges::any_of(kAboutReplicas, std::bind_front(&model::Protocol::uses, protocol))) ||
          std::ranges::any_of(scenario.servers, counts_replicas) ||
          (setup.world == history::World::live && !setup.drivers.empty());
 }

@@ -30,7 +30,10 @@ std::string probe_keys(const model::Scenario& scenario);
 // A key as a server stores it.
 struct ServerKey {
   std::string name, value;  // A collection's value lists its members.
-  history::Event write;     // The last key_set or key_ttl_changed, with its node and deadline.
+  history::NodeId node = 0;
+  history::Nanos deadline = history::kNoTtl;
+  history::Event
+      write;  // When a client last wrote this value or set its TTL, perhaps on another node.
 };
 
 class SimRun {

@@ -76,8 +76,10 @@ TEST(Splits, PictureShowsWhoIsOnWhichSideAndWhoIsMaster) {
 }
 
 TEST(Splits, ExcuseEachLinkUntilTheyEnd) {
-  const auto run = run_with_two_replicas(
+  auto run = run_with_two_replicas(
       R"({ "partition": [["n1", "r1"], ["A", "r2"]], "mode": "buffer", "at": "1s", "for": "2s" })");
+  EXPECT_THAT(ends_of(run, contract::Fault::Type::replication), testing::IsEmpty());
+  run.history.setup.needs_all_servers = true;
   EXPECT_THAT(ends_of(run, contract::Fault::Type::replication), testing::ElementsAre(3, 3));
   // A sends nothing to r1, so only its link to n1 counts.
   EXPECT_THAT(ends_of(run, contract::Fault::Type::silence), testing::ElementsAre(3));
