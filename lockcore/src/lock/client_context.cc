@@ -50,6 +50,12 @@ std::string ClientContext::channel_in(const std::string& queue) {
   return queue + ":" + waiter_id_;
 }
 
+void ClientContext::notify_waiters(const std::string& key) {
+  for (auto [it, end] = wait_queues_.equal_range(key); it != end; ++it) {
+    it->second.on_release(env_.now(), fairness_.until(key));
+  }
+}
+
 void ClientContext::add_lease(LeaseEntry& entry) {
   entry.index = leases_.size();
   leases_.push_back(&entry);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -26,7 +27,11 @@ struct WaitQueue;
 
 class ClientContext {
  public:
-  using WaitQueues = std::multimap<std::string, std::shared_ptr<WaitQueue>>;  // By lock key.
+  struct WaitQueueEntry {
+    std::shared_ptr<WaitQueue> queue;
+    std::function<void(Instant now, Instant backoff_end)> on_release = {};
+  };
+  using WaitQueues = std::multimap<std::string, WaitQueueEntry>;  // By lock key.
   struct LeaseEntry {
     Signal& changed;
     std::size_t index = 0;  // Position in leases_, for removal in constant time.
@@ -79,6 +84,8 @@ class ClientContext {
   // Returns the channel on which this client is woken when it is first in `queue`.
   std::string channel_in(const std::string& queue);
   WaitQueues& wait_queues() noexcept { return wait_queues_; }
+  // Tells this client's waiters that it has released `key`. They need no message for that.
+  void notify_waiters(const std::string& key);
   RenewalQueue& early_renewals() noexcept { return early_renewals_; }
 
   std::uint64_t next_acquisition_id() noexcept { return ++acquisitions_; }

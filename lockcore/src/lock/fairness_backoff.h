@@ -9,9 +9,19 @@
 #include <map>
 #include <string>
 
+#include <holdfast/lock_client.h>
 #include <holdfast/time.h>
 
 namespace holdfast {
+
+// Returns the interval from which a waiter's shorter delays are derived.
+inline Duration capped_retry(const LockOptions& options) {
+  return std::min<Duration>(options.retry, std::chrono::seconds(1));
+}
+
+// Returns how long a free lock is left to a waiter that has been woken. The time is ten times the
+// window over which other waiters spread their attempts, which is enough for its round trip.
+inline Duration time_to_wake(const LockOptions& options) { return capped_retry(options) / 10; }
 
 class FairnessBackoff {
  public:

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "lockcore/src/async/quorum.h"
-#include "lockcore/src/lock/wait_queue.h"
 #include "lockcore/src/redis/scripts.h"
 
 namespace holdfast {
@@ -346,7 +345,7 @@ Task<ReleaseOutcome> release(std::shared_ptr<LeaseState> lease) {
 
   if (was_valid && !lease->receipt().empty()) spawn_receipts(lease);
   Tally<Deletion> tally = co_await delete_on_all(lease);
-  Waiter::on_release(*lease);
+  lease->context->notify_waiters(lease->key);
   lease->connections().retire();
   const bool expired = is_expired_or_lost(*lease, env.now());
   const ReleaseResult result = decide(tally, lease->resolved, was_valid, expired);

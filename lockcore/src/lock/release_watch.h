@@ -22,10 +22,6 @@
 
 namespace holdfast {
 
-// Returns how long a free lock is left to a waiter that has been woken. The time is ten times the
-// window over which other waiters spread their attempts, which is enough for its round trip.
-Duration time_to_wake(const LockOptions& options);
-
 class ReleaseWatch {
  public:
   // Subscribes to this client's channel for the lock on all nodes.

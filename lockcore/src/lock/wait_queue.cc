@@ -29,7 +29,7 @@ LockOptions attempt_options(LockOptions options) {
 
 WaitQueue* find_queue(const LeaseState& lease) {
   for (auto [it, end] = lease.context->wait_queues().equal_range(lease.key); it != end; ++it) {
-    if (it->second->options == attempt_options(lease.options)) return it->second.get();
+    if (it->second.queue->options == attempt_options(lease.options)) return it->second.queue.get();
   }
   return nullptr;
 }
@@ -41,22 +41,18 @@ bool Waiter::must_queue(const LeaseState& lease) {
   return lease.options.wait > Duration::zero() && queue != nullptr && queue->releases;
 }
 
-void Waiter::on_release(const LeaseState& lease) {
-  ClientContext& context = *lease.context;
-  for (auto [it, end] = context.wait_queues().equal_range(lease.key); it != end; ++it) {
-    std::optional<ReleaseWatch>& releases = it->second->releases;
-    if (releases) releases->on_own_release(lease.env().now(), context.fairness().until(lease.key));
-  }
-}
-
 void Waiter::join(const std::shared_ptr<LeaseState>& lease) {
   if (is_queued() && lease_ == lease) return;
   leave(/*acquired=*/false);
   lease_ = lease;
   queue_ = find_queue(*lease);
   if (queue_ == nullptr) {
-    auto entry = lease->context->wait_queues().emplace(lease->key, std::make_shared<WaitQueue>());
-    queue_ = entry->second.get();
+    auto entry =
+        lease->context->wait_queues().insert({lease->key, {std::make_shared<WaitQueue>()}});
+    queue_ = entry->second.queue.get();
+    entry->second.on_release = [queue = queue_](Instant now, Instant backoff_end) {
+      if (queue->releases) queue->releases->on_own_release(now, backoff_end);
+    };
     queue_->entry = entry;
     queue_->options = attempt_options(lease->options);
   }

@@ -23,9 +23,6 @@ class Waiter {
   // Returns true if a new call should queue without making an attempt first. That is the case if it
   // may wait and the key's queue is subscribed to releases.
   static bool must_queue(const LeaseState& lease);
-  // Tells this client's waiters that it has released the key of `lease`. They need no message for
-  // that.
-  static void on_release(const LeaseState& lease);
   // Moves to the end of the queue for the lease's key, unless already in that queue.
   void join(const std::shared_ptr<LeaseState>& lease);
   // Leaves the queue, if any. The last waiter to leave ends the ReleaseWatch.
