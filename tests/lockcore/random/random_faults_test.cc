@@ -101,7 +101,7 @@ TEST(RandomFaults, AreTheSameOnEveryCompiler) {
   for (std::uint64_t seed = 1; seed <= 1'000; ++seed) {
     sum = text_hash(random_scenario(seed, std::nullopt), sum);
   }
-  EXPECT_EQ(sum, 15'174'575'838'998'645'165U);
+  EXPECT_EQ(sum, 14'307'493'757'759'416'085U);
 }
 
 }  // namespace

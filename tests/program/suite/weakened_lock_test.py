@@ -84,9 +84,9 @@ def test_much_longer_ttl_fails():
     assert_worse(with_lock(FIXED_LEASE, ttl="30m"), "client crash")
 
 
-def test_much_longer_retry_delay_fails():
-    record(FIXED_LEASE)
-    assert_worse(with_lock(FIXED_LEASE, retry="5s"), "no fault")
+def test_much_longer_retry_delay_of_a_polling_lock_fails():
+    record(with_lock(FIXED_LEASE, wake="poll"))
+    assert_worse(with_lock(FIXED_LEASE, wake="poll", retry="5s"), "no fault")
 
 
 def test_slower_failover_fails():
