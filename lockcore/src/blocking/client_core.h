@@ -100,6 +100,7 @@ struct LockState {
   // The owner that was still acquiring when a take_over() went ahead of it, or 0. Its call goes on,
   // and it becomes the owner again at the unlock.
   std::uint64_t displaced = 0;
+  std::uint64_t unlocks = 0;  // The number of critical sections that have ended.
   std::optional<FailedAttempt> last_failure = {};
   // The thread whose last release returned `unknown`, or 0. Cleared when that thread locks again.
   std::uint64_t unknown_release_thread = 0;

@@ -161,7 +161,13 @@ void pass_on(LockState& state) {
 // Gives up local ownership after the Lock was held.
 void leave(LockState& state) {
   const std::lock_guard lock(state.mutex);
+  ++state.unlocks;
   pass_on(state);
+}
+
+std::uint64_t count_unlocks(LockState& state) {
+  const std::lock_guard lock(state.mutex);
+  return state.unlocks;
 }
 
 // Gives up local ownership after a failed acquire, unless a take_over() has it by now.
@@ -250,7 +256,8 @@ bool unlock_nested(LockState& state) {
 // Releases the keys in Redis, then local ownership. Called by the owner, its guard or ~Lock.
 ReleaseOutcome release_leases(const std::shared_ptr<LockState>& state) {
   const bool was_lost = state->valid_until.exchange(LockState::kReleased) == LockState::kExpired;
-  const bool is_job_done = !was_lost && std::uncaught_exceptions() == 0;
+  const bool has_thrown = std::uncaught_exceptions() > 0 || std::current_exception();
+  const bool is_job_done = !was_lost && !has_thrown;
   ReleaseOutcome outcome = ReleaseOutcome::unknown;
   if (!state->core->release(state, is_job_done, outcome)) outcome = ReleaseOutcome::unknown;
   for (auto& token : state->fencing_tokens) token = 0;
@@ -317,29 +324,53 @@ std::optional<Outcome> enter_with_key(LockState& state, const AcquireDeadline& d
   return {};
 }
 
+bool extend_leases(const std::shared_ptr<LockState>& state) {
+  bool extended = false;
+  return state->core->extend(state, extended) && extended;
+}
+
+void release_unused(const std::shared_ptr<LockState>& receiver) {
+  ReleaseOutcome ignored = ReleaseOutcome::unknown;
+  receiver->core->release(receiver, /*is_job_done=*/false, ignored);
+}
+
 // Takes the key over in Redis first, and local ownership only then. The local owner may be waiting
 // for the key, which only this ticket can free.
 Outcome take_over_lease(const std::shared_ptr<LockState>& state, const LockOptions& options,
                         std::string_view ticket) {
   const AcquireDeadline deadline(*state, options);
+  const std::uint64_t earlier_unlocks = count_unlocks(*state);
   const auto receiver = std::make_shared<LockState>(state->core, state->keys, options, false);
   receiver->ticket = ticket;
   Outcome outcome = enter_and_acquire(receiver, options, std::stop_token());
   if (!outcome.acquired()) return outcome;
 
   if (std::optional<Outcome> failure = enter_with_key(*state, deadline)) {
-    ReleaseOutcome ignored = ReleaseOutcome::unknown;
-    state->core->release(receiver, /*is_job_done=*/false, ignored);
+    release_unused(receiver);
     return *std::move(failure);
   }
-  if (state->core->move(receiver, state)) return outcome;
-  leave(*state);
-  return closed_outcome();
-}
 
-bool extend_leases(const std::shared_ptr<LockState>& state) {
-  bool extended = false;
-  return state->core->extend(state, extended) && extended;
+  // If another thread has held the Lock during this call, one of the two has lost its key. Only
+  // Redis can tell which.
+  const bool is_in_doubt = count_unlocks(*state) != earlier_unlocks;
+  const auto give_up = [&] {
+    release_unused(receiver);
+    leave(*state);
+  };
+  try {
+    const bool is_held =
+        (!is_in_doubt || extend_leases(receiver)) && receiver->left() > Duration::zero();
+    if (is_held && state->core->move(receiver, state)) return outcome;
+  } catch (...) {  // Only a simulated client throws here.
+    give_up();
+    throw;
+  }
+
+  give_up();
+  if (state->core->closed()) return closed_outcome();
+  outcome = failed(AcquireOutcome::too_late, "the lease was lost before this thread got the Lock");
+  outcome.take_over = TakeOverOutcome::expired;
+  return outcome;
 }
 
 std::stop_token loss_token(LockState& state) {

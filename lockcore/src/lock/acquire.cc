@@ -247,21 +247,31 @@ AcquireResult summarize(ClientContext& context, const AttemptResult& last) {
 }
 
 // Sets what the receiver of a ticket must do, after `last` has ended its call.
-void judge_ticket(const AttemptResult& last, AcquireResult& result) {
-  const auto is_reported = [&last](std::int64_t code) {
-    return last.tally.count_if([code](const NodeReply& reply) { return reply.number == code; }) > 0;
+void judge_ticket(ClientContext& context, const AttemptResult& last, AcquireResult& result) {
+  const auto count = [&last](std::int64_t code) {
+    return last.tally.count_if([code](const NodeReply& reply) { return reply.number == code; });
   };
+  // A receiver that has lost its quorum unawares still marks the ticket on the remaining nodes.
+  const bool is_outvoted =
+      last.outcome == AcquireOutcome::taken && count(kTicketUsed) <= last.tally.spare();
+
   result.take_over = TakeOverOutcome::try_later;
   if (last.outcome == AcquireOutcome::acquired) {
     result.take_over = TakeOverOutcome::acquired;
-  } else if (is_reported(kTicketUsed)) {
+  } else if (count(kTicketUsed) > 0 && !is_outvoted) {
     result.take_over = TakeOverOutcome::used;
     result.text = "the ticket was used already";
-  } else if (is_reported(kTicketInUse)) {
+  } else if (count(kTicketInUse) > 0) {
     result.text = "another receiver is using the ticket";
   } else if (last.outcome == AcquireOutcome::taken) {
     result.take_over = TakeOverOutcome::expired;
     result.text = "the ticket has expired, or does not match the key and its fencing counter";
+  } else if (last.is_permanent()) {
+    result.take_over = TakeOverOutcome::invalid;
+    // The server's error names the ticket, so it would make a new warning for each job.
+    context.warn(
+        "Redis refuses take-overs, so tickets are invalid; check the credentials, and allow "
+        "scripts on the keys NAME:ticket:* of each lock");
   }
 }
 
@@ -322,7 +332,7 @@ Task<KeySetResult> acquire_keys(std::shared_ptr<ClientContext> context, Keys key
                         : retry_loop(leases, called, std::move(stop), listener, blocked);
   const AttemptResult last = co_await attempts;
   result.summary = summarize(*context, last);
-  if (ticket != nullptr) judge_ticket(last, result.summary);
+  if (ticket != nullptr) judge_ticket(*context, last, result.summary);
   const bool acquired = last.outcome == AcquireOutcome::acquired;
   if (!acquired && last.taken_key()) result.failed_key = leases[blocked]->key;
   for (const auto& lease : leases) {

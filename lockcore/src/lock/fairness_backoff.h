@@ -26,9 +26,7 @@ inline Duration time_to_wake(const LockOptions& options) { return capped_retry(o
 class FairnessBackoff {
  public:
   void begin(const std::string& key, Instant now, Duration length) {
-    std::erase_if(locks_, [now](const auto& entry) {
-      return std::max(entry.second.end + entry.second.cost, entry.second.paid_at) <= now;
-    });
+    if (locks_.size() >= sweep_size_) sweep(now);
     Backoff& backoff = locks_[key];
     backoff.cost = kCostFactor * length;
     // A single backoff in vain has no consequence, because a waiter may just have been slow.
@@ -59,7 +57,17 @@ class FairnessBackoff {
     Instant paid_at = Instant::min();  // When all of them will have been made up for.
   };
 
+  // Forgets the backoffs that no longer matter. The next sweep waits until the map has doubled, so
+  // that a release visits a constant number of entries on average.
+  void sweep(Instant now) {
+    std::erase_if(locks_, [now](const auto& entry) {
+      return std::max(entry.second.end + entry.second.cost, entry.second.paid_at) <= now;
+    });
+    sweep_size_ = 2 * locks_.size();
+  }
+
   std::map<std::string, Backoff> locks_;
+  std::size_t sweep_size_ = 0;
 };
 
 }  // namespace holdfast

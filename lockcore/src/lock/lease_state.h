@@ -65,9 +65,10 @@ class LeaseState {
   void take_over(const Ticket& ticket);
   bool is_taken_over() const noexcept { return !previous_token_.empty(); }
   const std::string& previous_token() const noexcept { return previous_token_; }
-  // Returns the key in which a release marks the ticket as used, or "" if it must not.
+  // Returns the key that records what became of the ticket, or "" without a ticket.
   const std::string& receipt() const noexcept { return receipt_; }
-  void leave_ticket_unused() noexcept { receipt_.clear(); }
+  bool marks_ticket_used() const noexcept { return is_taken_over() && !leaves_ticket_unused_; }
+  void leave_ticket_unused() noexcept { leaves_ticket_unused_ = true; }
   // A lease is contended if its previous attempt found the lock taken.
   bool is_contended() const noexcept { return contended_; }
   void set_contended(bool contended) noexcept { contended_ = contended; }
@@ -167,6 +168,7 @@ class LeaseState {
   std::optional<LossReason> loss_;
   Phase phase_ = Phase::acquiring;
   bool contended_ = false;
+  bool leaves_ticket_unused_ = false;
   bool notifies_loss_ = false;
   bool abandoned_ = false;
   bool release_called_ = false;

@@ -224,7 +224,10 @@ Task<Vote<Deletion>> vote_on_node(std::shared_ptr<LeaseState> lease, std::size_t
 }
 
 // Is not retried. If it fails, a later receiver of the ticket locks afresh, which loses no job.
-Task<void> write_receipt(std::shared_ptr<LeaseState> lease, std::size_t node, Command command) {
+Task<void> write_receipt(std::shared_ptr<LeaseState> lease, std::size_t node, Command command,
+                         std::shared_ptr<std::size_t> unsent) {
+  // The release wakes up only after this task has run to its first suspension.
+  if (--*unsent == 0) lease->changed().notify();
   const std::shared_ptr<Link> link = lease->connections().release_link(node);
   const Instant deadline = lease->env().now() + lease->resolved.request_timeout;
   const Replication no_wait;
@@ -236,12 +239,20 @@ Task<void> write_receipt(std::shared_ptr<LeaseState> lease, std::size_t node, Co
   lease->connections().end_release();
 }
 
-// Marks the lease's ticket as used. The commands precede the deletions on their connections.
-void spawn_receipts(const std::shared_ptr<LeaseState>& lease) {
+// Marks the lease's ticket as used. Returns once the commands are submitted, because they must
+// precede the deletions, and tasks start in any order. Uses EVAL, because a copy that is resent
+// after NOSCRIPT would find the key deleted.
+Task<void> send_receipts(std::shared_ptr<LeaseState> lease) {
+  const auto unsent = std::make_shared<std::size_t>(lease->node_count());
+  const ScriptCall call = {
+      &kMarkTicketUsedScript, {lease->key, lease->receipt()}, {lease->token().text()}};
   for (std::size_t node = 0; node < lease->node_count(); ++node) {
     lease->connections().begin_release();
-    lease->env().spawn(write_receipt(lease, node, mark_ticket_used(lease->receipt())),
-                       ThreadRole::caller);
+    lease->env().spawn(write_receipt(lease, node, as_eval(call), unsent), ThreadRole::caller);
+  }
+  while (*unsent > 0) {
+    const Instant far_future = lease->env().now() + std::chrono::hours(24);
+    co_await Wait(lease->changed(), far_future);
   }
 }
 
@@ -343,7 +354,9 @@ Task<ReleaseOutcome> release(std::shared_ptr<LeaseState> lease) {
     co_await Sleep(env, lease->min_hold_until());
   }
 
-  if (was_valid && !lease->receipt().empty()) spawn_receipts(lease);
+  if (was_valid && lease->marks_ticket_used()) {
+    co_await send_receipts(lease);
+  }
   Tally<Deletion> tally = co_await delete_on_all(lease);
   lease->context->notify_waiters(lease->key);
   lease->connections().retire();

@@ -49,6 +49,10 @@ std::optional<std::size_t> AttemptResult::taken_key() const {
   return std::nullopt;
 }
 
+bool AttemptResult::is_permanent() const {
+  return tally.count_if(is_permanent_failure) > tally.spare();
+}
+
 std::string AttemptResult::describe(const std::vector<Endpoint>& endpoints) const {
   std::string text;
   if (outcome == AcquireOutcome::too_late) text = "too little validity was left; ";
@@ -74,8 +78,7 @@ AcquireOutcome classify_failure(const Tally<NodeReply>& tally) {
 bool RetryPolicy::should_retry(const AttemptResult& last, Instant now) {
   outage_ = {outage_.first_failure.value_or(now), now};
   if (last.outcome == AcquireOutcome::taken) outage_.first_failure.reset();
-  return now < std::min(deadline_, outage_deadline(outage_)) &&
-         last.tally.count_if(is_permanent_failure) <= last.tally.spare();
+  return now < std::min(deadline_, outage_deadline(outage_)) && !last.is_permanent();
 }
 
 Instant RetryPolicy::outage_deadline(const OutageWindow& window) const noexcept {

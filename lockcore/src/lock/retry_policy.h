@@ -16,6 +16,8 @@ struct AttemptResult {
 
   // Returns the index of a key that some node reported as held by another owner.
   std::optional<std::size_t> taken_key() const;
+  // Returns true if errors that no retry can cure, such as an ACL's, prevent a quorum.
+  bool is_permanent() const;
   // Returns a summary such as "n1: yes; n2: held by another owner; n3: no reply".
   std::string describe(const std::vector<Endpoint>& endpoints) const;
 };

@@ -90,9 +90,11 @@ ScriptCall Round::script_call(std::string_view renewed) const {
     return {&kRaiseFenceScript, {lease_->key, lease_->counter_key}, {token_, number_text_, clock}};
   }
   if (lease_->is_taken_over()) {
+    // With Redlock, failed attempts can have raised the counters of some nodes.
+    const std::string_view exact = lease_->node_count() == 1 ? kExact : "";
     return {&kTakeOverScript,
             {lease_->key, lease_->receipt(), lease_->counter_key},
-            {token_, lease_->previous_token(), lease_->resolved.ttl_ms, number_text_}};
+            {token_, lease_->previous_token(), lease_->resolved.ttl_ms, number_text_, exact}};
   }
   const auto id_prefix = std::string_view(token_).substr(0, AttemptToken::kIdDigits + 1);
   return {&kAcquireScript,

@@ -131,16 +131,19 @@ local is_same_call = held and held:sub(1, 33) == ARGV[2]:sub(1, 33)
 local is_senders = is_same_call and attempt(held) >= attempt(ARGV[2])
 if not is_senders and held ~= ARGV[1] then return 0 end
 local excess = KEYS[3] and (tonumber(redis.call('GET', KEYS[3])) or 0) - ARGV[4] or 0
-if excess < 0 then return 0 end
+if excess < 0 or (excess > 0 and ARGV[5]) then return 0 end
 redis.call('SET', KEYS[2], ARGV[1]:sub(1, 32), 'PX', )lua" HOLDFAST_RECEIPT_TTL_MS R"lua()
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[3])
 return excess == 0 and 1 or 2
 )lua",
-                                "a74ddb84d6c4a10390d83976af53e176e24b5a49"};
+                                "2820b93b59b597945c5c13a862dc1fdb99818e60"};
 
-Command mark_ticket_used(std::string_view receipt) {
-  return {"SET", receipt, "used", "PX", HOLDFAST_RECEIPT_TTL_MS};
-}
+const Script kMarkTicketUsedScript = {HOLDFAST_READ_LOCK("1") R"lua(
+if not held or held:sub(1, 33) ~= ARGV[1]:sub(1, 33) then return 0 end
+redis.call('SET', KEYS[2], 'used', 'PX', )lua" HOLDFAST_RECEIPT_TTL_MS R"lua()
+return 1
+)lua",
+                                      "d67ca01751f8f252423d0d7ab6a7dc10d821cdc3"};
 
 const Script kRaiseFenceScript = {HOLDFAST_STORE_TOKEN HOLDFAST_READ_LOCK("1") R"lua(
 if held ~= ARGV[1] then return held and -1 or 0 end

@@ -35,12 +35,17 @@ inline constexpr std::string_view kUsesClock = "clock";
 // counter is lower. A later attempt number of the previous owner comes from a repair, and counts.
 // An earlier one does not: a delayed attempt can set the key after the receiver has released it.
 // KEYS: lock, receipt, optional fencing counter.
-// ARGV: token, the previous owner's token, TTL in ms, the ticket's fencing token.
+// ARGV: token, the previous owner's token, TTL in ms, the ticket's fencing token, optional kExact.
 extern const Script kTakeOverScript;
+// The argument with which a higher counter gives 0 too, and nothing is written.
+inline constexpr std::string_view kExact = "exact";
 inline constexpr std::int64_t kTicketUsed = -1;
 inline constexpr std::int64_t kTicketInUse = -2;
-// Returns the command after which kTakeOverScript returns kTicketUsed.
-Command mark_ticket_used(std::string_view receipt);
+
+// Makes kTakeOverScript return kTicketUsed, if the key holds any attempt of the token's id. Returns
+// 1 on success, and otherwise 0.
+// KEYS: lock, receipt. ARGV: token.
+extern const Script kMarkTicketUsedScript;
 
 // Resets the TTL if the key holds the token. Returns 1 on success, 0 if the key is missing, and -1
 // if it holds another token.
@@ -102,7 +107,7 @@ std::string receipt_key(std::string_view key, std::string_view sender_id);
 struct ScriptCall {
   const Script* script = nullptr;
   std::array<std::string_view, 3> keys = {};
-  std::array<std::string_view, 4> arguments = {};
+  std::array<std::string_view, 5> arguments = {};
 };
 Command as_evalsha(const ScriptCall& call);
 Command as_eval(const ScriptCall& call);

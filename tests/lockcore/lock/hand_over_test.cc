@@ -5,6 +5,7 @@
 
 #include <holdfast/lock.h>
 
+#include "lockcore/src/blocking/client_core.h"
 #include "sim/fake_redis.h"
 #include "tests/support/documented_example.h"
 
@@ -23,9 +24,9 @@ bool handle(holdfast::Lock& lock, const std::string& ticket, const std::function
   // A ticket that has expired or is invalid gives no lock, so lock afresh.
   if (outcome != acquired && !lock.try_lock_for(10s)) return false;
 
-  const holdfast::LockGuard guard(lock, std::adopt_lock);
+  holdfast::LockGuard guard(lock, std::adopt_lock);
   job();
-  return true;
+  return guard.release() == holdfast::ReleaseOutcome::released;  // False if the lease was lost.
 }
 // [worker]
 
@@ -130,6 +131,58 @@ TEST_F(HandOver, JobRunsAgainAfterAnException) {
   EXPECT_EQ(runs, 1);
 }
 
+TEST_F(HandOver, JobRunsAgainAfterAnUnlockInACatchBlock) {
+  const std::string ticket = new_ticket();
+  ASSERT_EQ(receiver.take_over(ticket), TakeOverOutcome::acquired);
+  try {
+    throw std::range_error("job");
+  } catch (const std::range_error&) {
+    receiver.unlock();
+  }
+  EXPECT_TRUE(deliver(ticket));
+  EXPECT_EQ(runs, 1);
+}
+
+TEST_F(HandOver, JobRunsAgainIfItsWorkerLostTheKeyUnawares) {
+  for (const Command& loss : {Command{"DEL", "stock"}, Command{"SET", "stock", "x", "EX", "1"}}) {
+    const std::string ticket = new_ticket();
+    EXPECT_FALSE(handle(receiver, ticket, [&] { redis.call(loss); }));
+    EXPECT_TRUE(deliver(ticket));
+  }
+  EXPECT_EQ(runs, 2);
+}
+
+TEST_F(HandOver, TicketIsMarkedIfOnlyTheReleaseScriptIsCached) {
+  EXPECT_TRUE(deliver(new_ticket()));
+  const std::string ticket = new_ticket();
+  EXPECT_TRUE(handle(receiver, ticket, [&] {
+    redis.call({"SCRIPT", "FLUSH"});
+    Lock other(worker, "other");
+    LockGuard(other).release();
+  }));
+  EXPECT_EQ(receiver.take_over(ticket), TakeOverOutcome::used);
+}
+
+TEST_F(HandOver, TicketWithALoweredTokenLeavesTheLockAlone) {
+  const std::string ticket = new_ticket();
+  EXPECT_EQ(receiver.take_over(ticket.substr(0, ticket.size() - 1)), TakeOverOutcome::expired);
+  redis.advance(1s);
+  EXPECT_EQ(receiver.take_over(ticket), TakeOverOutcome::acquired);
+}
+
+TEST_F(HandOver, PermanentRefusalMakesTicketsInvalidAndWarnsOnce) {
+  const std::string ticket = new_ticket();
+  EXPECT_FALSE(receiver.try_lock());
+  redis.server().inject_error(0, "LOADING Redis is loading the dataset in memory", false);
+  EXPECT_EQ(receiver.take_over(ticket), TakeOverOutcome::try_later);
+  EXPECT_TRUE(worker.warnings().empty());
+
+  redis.server().inject_error(0, "NOPERM No permissions to access a key", false);
+  EXPECT_EQ(receiver.take_over(ticket), TakeOverOutcome::invalid) << receiver.last_text();
+  EXPECT_EQ(receiver.take_over(std::string(32, 'a') + ":1/1"), TakeOverOutcome::invalid);
+  EXPECT_EQ(worker.warnings().size(), 1U);
+}
+
 TEST_F(HandOver, AlteredFencingTokenIsNeverAdopted) {
   const std::string ticket = new_ticket();
   EXPECT_EQ(receiver.take_over(ticket + "0"), TakeOverOutcome::expired);
@@ -189,6 +242,31 @@ TEST_F(HandOver, ReceiverWaitsForALocalHolderWhoseKeyIsLost) {
   EXPECT_FALSE(stale);
   receiver.unlock();
   EXPECT_EQ(receiver.take_over(first), TakeOverOutcome::expired);
+}
+
+TEST_F(HandOver, TicketExpiresIfItsKeyIsLostWhileTheReceiverWaits) {
+  LockGuard stale(receiver);
+  redis.call({"DEL", "stock"});
+  const std::string ticket = new_ticket();
+  redis.after(1s, [&] { redis.call({"DEL", "stock"}); });
+  redis.after(2s, [&] { stale.release(); });
+  EXPECT_EQ(receiver.take_over(ticket), TakeOverOutcome::expired);
+  EXPECT_FALSE(receiver.held());
+  EXPECT_TRUE(deliver(ticket));
+  EXPECT_EQ(runs, 1);
+}
+
+// The action blocks, so its whole critical section passes before take_over() can go on.
+TEST_F(HandOver, ReceiverNeverFollowsALocalHolderWithAHigherToken) {
+  const std::string ticket = new_ticket();
+  redis.after(50us, [&] {
+    redis.advance(1s);
+    redis.call({"DEL", "stock"});
+    const detail::AsAnotherThread other_thread;
+    LockGuard(receiver).release();
+  });
+  EXPECT_EQ(receiver.take_over(ticket), TakeOverOutcome::expired);
+  EXPECT_EQ(receiver.last_outcome(), AcquireOutcome::too_late);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "sim/fake_redis.h"
 #include "tests/lockcore/lock_fixture.h"
 
 namespace holdfast::test {
@@ -42,6 +43,19 @@ TEST(LeaseState, IgnoresConfirmationOlderThanDenial) {
       [&](Env& env) { return confirm_out_of_order(env, fixture.endpoints(), counts); });
   fixture.run(1s);
   EXPECT_EQ(counts, (std::vector<bool>{false, true}));
+}
+
+// A take-over that a slow node has not answered still views the name.
+TEST(LeaseState, KeepsTheReceiptsNameIfTheTicketStaysUnused) {
+  sim::FakeRedis redis;
+  IgnoreEvents observer;
+  const std::vector<Endpoint> nodes = {{std::string(sim::FakeRedis::kName)}};
+  LeaseState lease(std::make_shared<ClientContext>(redis.env(), nodes, observer), "k", {}, 1);
+  const std::string sender(32, 'a');
+  lease.take_over({sender + ":1"});
+  const std::string_view name = lease.receipt();
+  lease.leave_ticket_unused();
+  EXPECT_EQ(name, receipt_key("k", sender));
 }
 
 }  // namespace

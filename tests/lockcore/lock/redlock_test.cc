@@ -238,5 +238,34 @@ TEST(Redlock, AnEvenNumberNeedsMoreThanHalf) {
   EXPECT_EQ(other.a.use().outcome(), AcquireOutcome::taken);
 }
 
+// Uses a ticket, loses the key on the last `lost` of three nodes, unlocks, and uses it again.
+Task<void> use_ticket_twice(Env& env, LockFixture& fixture, int lost, TakeOverOutcome& outcome) {
+  LockClient client(env, fixture.endpoints(), fixture.a);
+  const std::string key = kLock;
+  const LockOptions options;
+  const std::stop_token never;
+  AcquireResult result = co_await client.acquire(key, options, never);
+  const std::string ticket = result.lease->hand_over();
+  result = co_await client.take_over(key, ticket, options, never);
+  co_await rest(env, 1s);
+
+  if (lost > 0) fixture.occupy(kN3);
+  if (lost > 1) fixture.occupy(kN2);
+  co_await result.lease->release();
+  result = co_await client.take_over(key, ticket, options, never);
+  outcome = result.take_over;
+}
+
+TEST(RedlockTicket, IsNotUsedIfItsReceiverHadLostTheQuorum) {
+  for (const int lost : {0, 2}) {
+    LockFixture fixture(3);
+    TakeOverOutcome outcome = TakeOverOutcome::invalid;
+    fixture.world.process(kA).start(
+        [&](Env& env) { return use_ticket_twice(env, fixture, lost, outcome); });
+    fixture.run();
+    EXPECT_EQ(outcome, lost == 0 ? TakeOverOutcome::used : TakeOverOutcome::expired);
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::test

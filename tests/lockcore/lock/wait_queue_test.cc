@@ -6,6 +6,7 @@
 
 #include <holdfast/acquire_all.h>
 
+#include "lockcore/src/lock/fairness_backoff.h"
 #include "tests/lockcore/lock_fixture.h"
 
 namespace holdfast::test {
@@ -275,6 +276,18 @@ TEST(WaitQueue, ClientsTakeTurnsWithoutDelay) {
     EXPECT_EQ(group->waiters.back().place, kWaiters);
     EXPECT_GT(group->waiters.back().ended, end - 5 * 7500us);
   }
+}
+
+TEST(FairnessBackoff, ForgetsOldLocksButNotAtEveryRelease) {
+  FairnessBackoff backoffs;
+  const Instant start{}, later = start + 1h;
+  for (int i = 0; i < 100; ++i) backoffs.begin(std::to_string(i), start, 20ms);
+  backoffs.begin("recent", later, 20ms);
+  EXPECT_EQ(backoffs.until("0"), start + 20ms);
+
+  for (int i = 100; i < 200; ++i) backoffs.begin(std::to_string(i), later, 20ms);
+  EXPECT_EQ(backoffs.until("0"), Instant::min());
+  EXPECT_EQ(backoffs.until("recent"), later + 20ms);
 }
 
 }  // namespace

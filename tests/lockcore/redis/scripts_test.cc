@@ -22,7 +22,7 @@ TEST(Scripts, CarryTheSha1OfTheirSource) {
   for (const Script* script :
        {&kAcquireScript, &kExtendScript, &kReleaseScript, &kPublishingReleaseScript,
         &kRaiseFenceScript, &kAcquireAllScript, &kHolderScript, &kDequeueScript, &kEnqueueScript,
-        &kTakeOverScript}) {
+        &kTakeOverScript, &kMarkTicketUsedScript}) {
     EXPECT_EQ(script->sha1, script_digest(script->source)) << script->source;
   }
 }
