@@ -102,6 +102,18 @@ bool has_low_latency(const Scenario& scenario, const history::Setup& setup) {
          check::slowest_request(setup) < model::request_timeout(scenario.lock).count();
 }
 
+// The checker's allowance for reconnecting covers a full sync only with the default sync delay.
+bool may_sync_late(const Scenario& scenario) {
+  const auto syncs_late = [](const model::ServerSpec& server) {
+    return server.repl_diskless_sync_delay > model::ServerSpec().repl_diskless_sync_delay;
+  };
+  const auto hits_server = [&](const model::FaultSpec& fault) {
+    return !is_client(scenario, fault.target);
+  };
+  return std::ranges::any_of(scenario.servers, syncs_late) &&
+         std::ranges::any_of(scenario.faults, hits_server);
+}
+
 // Decides Setup::needs_all_servers. A live run does not show every server that a driver contacts.
 bool needs_all_servers(const Scenario& scenario, const history::Setup& setup) {
   const model::Protocol* const protocol = scenario.lock.protocol();
@@ -227,16 +239,7 @@ void init_history(const Scenario& scenario, history::World world, History& histo
     setup.evidence.resource = !external::describe(scenario, *spec).store;  // A store has no log.
   }
 
-  // The checker's allowance for reconnecting covers a full sync only with the default sync delay.
-  const auto syncs_late = [](const model::ServerSpec& server) {
-    return server.repl_diskless_sync_delay > model::ServerSpec().repl_diskless_sync_delay;
-  };
-  const auto hits_server = [&](const model::FaultSpec& fault) {
-    return !is_client(scenario, fault.target);
-  };
-  const bool may_sync_late = std::ranges::any_of(scenario.servers, syncs_late) &&
-                             std::ranges::any_of(scenario.faults, hits_server);
-  setup.replicas_lag = scenario.replication_lag != nullptr || may_sync_late;
+  setup.replicas_lag = scenario.replication_lag != nullptr || may_sync_late(scenario);
   setup.needs_all_servers = needs_all_servers(scenario, setup);
   setup.checks_handover = checks_handover(scenario);
   // The simulator's longest delay is p99 + (p99 - median).
