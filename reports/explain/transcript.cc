@@ -441,9 +441,10 @@ class Transcriber {
                record_.event(one.set.event).actor == 0;
       };
       if (e.is(Kind::key_dropped) && std::ranges::any_of(record_.keys, is_copy)) return "";
+      const char* const expiry = record_.has_ttl(*key) ? "expires" : "has outlived its lease";
       return fmt::format("{} for {} {}", record_.key_of(record_.grants[key->grant], key->setter),
                          record_.resource(e.resource),
-                         e.is(Kind::key_expired) ? "expires" : "is lost");
+                         e.is(Kind::key_expired) ? expiry : "is lost");
     }
     const bool shows_data = finding_ == nullptr || check::is_damage(finding_->check);
     const bool is_listed =

@@ -115,8 +115,8 @@ class Lock {
   // sender's fencing token. After any result but `acquired`, last_text() gives the reason. Goes
   // ahead of the threads that wait for this Lock. While Redis is unavailable, it retries for
   // LockOptions::wait, or for 10 s if that is zero. The unlock marks the ticket as `used`, unless
-  // an exception is unwinding the stack. Throws LockError (invalid) for an all_of() or a
-  // recursive() lock.
+  // the lease or its key was lost, or an exception is unwinding the stack or being handled. Throws
+  // LockError (invalid) for an all_of() or a recursive() lock.
   [[nodiscard]] TakeOverOutcome take_over(std::string_view ticket);
 
   // Renews the lease now for a full TTL, with or without LockOptions::watchdog. Returns false if

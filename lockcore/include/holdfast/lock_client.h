@@ -151,7 +151,7 @@ enum class TakeOverOutcome : std::uint8_t {
   // are unavailable, or the call was cancelled.
   try_later,
   // The options are invalid, or the ticket is malformed or lacks the fencing token that they ask
-  // for. Nothing was sent.
+  // for, or Redis refuses the take-over permanently, as through an ACL. Lock afresh.
   invalid,
 };
 
@@ -202,7 +202,8 @@ class LockClient {
   // Gets a lock that another client has passed on with Lease::hand_over(). The new lease has a full
   // ttl and, with options.fencing, the sender's fencing token. Retries like acquire(), but only
   // while the nodes are unavailable. AcquireResult::take_over tells the caller what to do.
-  // Releasing the lease marks the ticket as `used`. Destroying it, or passing it on, does not.
+  // Releasing the lease marks the ticket as `used` if it still has its key. Destroying it, or
+  // passing it on, does not.
   Task<AcquireResult> take_over(std::string key, std::string ticket, LockOptions options,
                                 std::stop_token stop, AttemptListener* listener = nullptr);
 

@@ -181,7 +181,7 @@ report::SourceLocation locate_harmed_call(const model::Scenario& scenario,
     const auto index = static_cast<std::size_t>(best->message - run.history.messages.data());
     location = locate_command(scenario, run, {.message = index, .is_in_call = best->is_in_call()});
     location.note =
-        fmt::format("At {}, {}'s process sent {} from this line.",
+        fmt::format("At {}, {}'s process was here when it sent {}.",
                     report::seconds(best->message->sent), record.actor(best->message->client),
                     best->message->script.empty() ? report::name_of(*best->message) : "a script");
   };

@@ -91,7 +91,7 @@ class StuckLock {
     const auto is_lock = [&](const auto& key) {
       return report::contains(waiter_.setup->keys, key.name);
     };
-    if (!keys.empty() && !waiter_.setup->keys.empty() && std::ranges::none_of(keys, is_lock)) {
+    if (!keys.empty() && waiter_.setup->keys.size() == 1 && std::ranges::none_of(keys, is_lock)) {
       add(Row::Kind::command,
           fmt::format("{} does not have the key {}", server, waiter_.setup->keys.front()));
     }
@@ -117,7 +117,7 @@ class StuckLock {
     const history::Message* const write = command_behind(record_, key.write);
     if (write != nullptr) {
       text += fmt::format("; {} last {} at {}, with {}", sender_text(*write),
-                          key.write.is(history::Kind::key_set) ? "wrote it" : "set its TTL",
+                          key.write.is(history::Kind::key_set) ? "wrote it" : "changed its TTL",
                           report::seconds(key.write.at), command_word(*write));
     }
     add(Row::Kind::command, text, write);
@@ -163,7 +163,7 @@ class StuckLock {
     if (!is_past(owner.release_called)) {
       std::string text = name + " has not released it";
       if (is_past(owner.crashed))
-        text = fmt::format("{} crashed at {}, before any release", name,
+        text = fmt::format("{}'s process crashed at {}, before any release", name,
                            report::seconds(owner.crashed.at));
       if (is_past(owner.returned) && !owner.acquired)
         text = name + "'s acquire failed, so it had nothing to release";

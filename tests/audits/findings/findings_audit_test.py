@@ -50,5 +50,7 @@ def test_useless_fix_is_refuted():
 
 
 def test_fix_that_blocks_the_lock_is_refuted():
-    fix = {"name": "minimum hold", "change": "min_hold: 10m, max_hold: 1h"}
-    assert complaints(advised_fixes.attack(PROGRAM, load(FILES["task-runs-twice"]), "runs-once", fix, random.Random(1)))
+    fix = {"name": "longer TTL", "change": "ttl: 24h"}
+    crashed = load(FILES["gc-pause"]) | {"faults": [{"crash": "A", "at": "1s"}]}
+    (complaint,) = complaints(advised_fixes.attack(PROGRAM, crashed, "mutual-exclusion", fix, random.Random(1)))
+    assert "rival" in complaint

@@ -51,3 +51,8 @@ def test_key_of_a_cancelled_call_may_keep_out_another_caller():
     result = run(driver("receipt_key"), clients={"A": turn(), "C": {"process": "A", "steps": turn("500ms", "0s")}},
                  faults=[{"cancel": "A", "on": {"client": "A", "point": "command_sent"}}])
     assert not result.bugs
+
+
+def test_expired_timestamp_belongs_to_the_caller_in_the_same_process_that_replaces_it():
+    clients = {"A": works("3s"), "B": {"process": "A", "steps": works("1500ms", "2500ms")}, "C": works("100ms", "3200ms")}
+    assert run(driver("timestamp_lock"), clients=clients).bugs == {"deleted-by-non-owner"}

@@ -108,13 +108,12 @@ def test_report_shows_a_counter_and_what_the_release_did():
 
 
 def test_report_says_that_the_key_is_free_and_that_the_call_sent_nothing():
-    clients = {"A": works("200ms", "0s", "0s"), "B": turn("100ms", "0s") + turn("800ms", "0s")}
-    clients["B"][1]["on_failure"] = "skip"
-    result = run(driver("shared_state", mistake="refusal-leaks"), clients=clients)
+    clients = {"A": works("3s") + turn("6s", "0s"), "B": turn("1s", "0s")}
+    result = run(driver("home_made", mistakes="busy-after-failed-release"), clients=clients)
     assert_golden("stuck_without_a_key", why_stuck(result))
     location = result.scenarios[0]["violations"][0]["location"]
     assert "sent no command" in location["note"]
-    assert location["stack"][location["chosen"]]["file"].endswith("shared_state.py")
+    assert location["stack"][location["chosen"]]["file"].endswith("home_made.py")
 
 
 @pytest.mark.parametrize("period, unused", [("10m", "23.8 hours"), ("1h", "22.0 hours")])

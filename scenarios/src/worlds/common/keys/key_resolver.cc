@@ -130,6 +130,8 @@ class KeyResolver {
 
   void follow_client(const Event& event) {
     translated_.push_back({event});
+    if (event.is(Kind::renewal_sent)) extending_.insert(event.grant);
+    if (event.is(Kind::renewed, Kind::renewal_failed)) extending_.erase(event.grant);
     if (event.changes_clock() && event.node != 0) server_clocks_differ_ = true;
     if (!event.is(Kind::acquire_returned) || !event.acquired()) return;
 
@@ -320,6 +322,17 @@ class KeyResolver {
     emit(id, Kind::key_ttl_changed, command, deadline_of(entry, write));
   }
 
+  // Returns true if another caller in the owner's process has replaced an expiry time that is over.
+  // An owner that is only working, and has no watchdog, sends nothing.
+  bool is_from_neighbour(const Entry& entry, const Event& write) {
+    const history::LockSetup& lock = *locks_.at(entry.lock);
+    if (!entry.timed || lock.watchdog || write.at < entry.lease_from + lock.ttl ||
+        extending_.contains(entry.grant))
+      return false;
+    return by_owner(write, entry).call() == Call::lease &&
+           by_sender(write, entry.lock, Call::acquire).call() == Call::acquire;
+  }
+
   // Handles a new value of an owned string or member. It keeps its owner, or gets a new one.
   void follow_rewrite(const KeyOwners::Change& change, const Event& write) {
     const Member& member = change.after;
@@ -327,7 +340,7 @@ class KeyResolver {
 
     const Entry entry = entries_[change.id];
     if (entry.is_note) return;
-    const bool own = is_own(entry, write);
+    const bool own = is_own(entry, write) && !is_from_neighbour(entry, write);
     const TokenId token = token_in(member);
     Event command = by_owner(write, entry);
     if (!own || command.call() == Call::background || (token != 0 && token != entry.token)) {
@@ -732,6 +745,7 @@ class KeyResolver {
   std::map<std::pair<NodeId, ResourceId>, KeyOwners> copies_;  // By node and key id.
   std::vector<Entry> entries_{Entry()};
   std::set<EntryId> existing_;
+  std::set<history::GrantId> extending_;
   std::map<history::GrantId, TokenId> winning_tokens_;      // 0 if the lock reports none.
   std::set<std::pair<history::GrantId, TokenId>> winners_;  // Of the whole run.
   // The entries that each process wrote for each lock, as long as an acquire may win with them.
