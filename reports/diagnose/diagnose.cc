@@ -449,7 +449,9 @@ Finding diagnose(const Record& record, Finding finding) {
   const bool was_bug = finding.is_bug();
   if (found.cause == Cause::none && found.excuse != Excuse::none) found.detail = found.remedy = "";
   const bool refines_limit = is_design_limit(finding.excuse) && is_design_limit(found.excuse);
-  if ((is_harm && !refines_limit) || found.cause != Cause::none) found.excuse = finding.excuse;
+  if ((is_harm && !refines_limit) || found.cause != Cause::none || found.excuse == Excuse::none) {
+    found.excuse = finding.excuse;
+  }
   static_cast<Diagnosis&>(finding) = std::move(found);
   HOLDFAST_CHECK(finding.is_bug() == was_bug);
 

@@ -96,7 +96,7 @@ def measure_planted(program, lock):
     row.findings = [finding for finding in result.findings if not finding.is_symptom or lock.is_expected(finding)]
     row.cpu_seconds = [result.cpu_seconds]
     row.problems = lock.problems(row.findings)
-    if not result.is_complete:
+    if not result.is_complete and not lock.expected.startswith("bug"):  # A bug that needs no fault ends a search.
         row.problems.append("the search is incomplete")
     row.details.append(describe("search", result))
     return row

@@ -1,6 +1,7 @@
 #include "reports/check/index/bystanders.h"
 
 #include <algorithm>
+#include <map>
 
 namespace holdfast::check {
 namespace {
@@ -12,6 +13,25 @@ bool asks_about_replicas(const history::Message& command) {
            text.starts_with("SENTINEL") || text == "...";  // The last stands for omitted calls.
   };
   return asks(command.text) || std::ranges::any_of(command.calls, asks);
+}
+
+// Returns true if one of the processes may act on the state of a replica. Some clients open each
+// connection with INFO, only to learn that the server is ready, and then send their commands.
+bool follows_replicas(const history::History& history, const std::set<ActorId>& processes) {
+  enum class Link : std::uint8_t { opening, checked, in_use };
+  std::map<std::pair<ActorId, NodeId>, Link> links;
+  for (const history::Message& command : history.messages) {
+    if (command.is_reply || !processes.contains(command.client) ||
+        command.text.starts_with("CLIENT"))
+      continue;
+    Link& link = links[{command.client, command.node}];
+    const bool is_ready_check = link == Link::opening && command.text == "INFO";
+    if (!is_ready_check && asks_about_replicas(command)) return true;
+
+    link = is_ready_check ? Link::checked : Link::in_use;
+    if (command.answered < 0) link = Link::opening;
+  }
+  return std::ranges::any_of(links, [](const auto& one) { return one.second == Link::checked; });
 }
 
 }  // namespace
@@ -43,8 +63,7 @@ Bystanders::Bystanders(const history::History& history, const Timeline& timeline
     needs_all_servers_ |= takes_over && has_sentinels;
   }
   if (history.exchanges) std::ranges::for_each(*history.exchanges, use, &history::Exchange::node);
-  needs_all_servers_ |=
-      !setup_.drivers.empty() && std::ranges::any_of(history.messages, asks_about_replicas);
+  needs_all_servers_ |= !setup_.drivers.empty() && follows_replicas(history, callers_);
 }
 
 bool Bystanders::are_hit_by(const Event& event) const {

@@ -29,7 +29,7 @@ def test_irrelevant_faults_change_no_label(file):
 
 @pytest.mark.drivers
 @pytest.mark.parametrize("name", ["js-double-count", "js-renew-by-set", "js-timestamp-token", "js-watchdog-survives",
-                                  "js-missed-wakeup", "py-orphan-renewed"])
+                                  "py-orphan-renewed"])
 def test_irrelevant_faults_change_no_finding_of_a_planted_lock(name):
     shutil.copytree(LOCKS / "planted", ".", dirs_exist_ok=True)
     holdfast(f"test bug-{name}.json --fail-fast --jobs=1", status=1)

@@ -27,10 +27,12 @@ def load(file):
     """Returns the scenario without its negative controls, and with paths that work from any folder."""
     text = re.sub(r'(?s)("(?:\\.|[^"\\])*")|//[^\n]*|/\*.*?\*/', lambda match: match[1] or "", file.read_text())
 
+    folder = file.parent.parent if file.parent.suffix == ".findings" else file.parent  # That of the lock file.
+
     def with_full_paths(keys):
         for key in "driver", "protocol", "samples":
-            if isinstance(keys.get(key), str) and (file.parent / keys[key]).is_file():
-                keys[key] = str((file.parent / keys[key]).resolve())
+            if isinstance(keys.get(key), str) and (folder / keys[key]).is_file():
+                keys[key] = str((folder / keys[key]).resolve())
         return keys
 
     scenario = json.loads(text, object_hook=with_full_paths)

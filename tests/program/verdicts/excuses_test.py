@@ -192,3 +192,9 @@ def test_dead_replica_excuses_a_stall_only_if_the_lock_waits_for_it():
     counts = {"script": "return redis.call('INFO', 'replication'):find('connected_slaves:0') and 0 or 1", "expect": 1}
     for waits in {"replicas": 1}, flawed(replicas=1), protocol(acquire=[counts, SET]):
         assert not run(waits, **scenario).bugs
+
+
+def test_frozen_clock_of_a_waiter_explains_a_slow_handover():
+    result = run({"protocol": "set-nx-px"}, clients={"A": works("300ms"), "B": turn("200ms")},
+                 faults=[{"clock": "B", "freeze": True, "at": "250ms", "for": "4s"}], expect={"slow-handover": "violated"})
+    assert result.labels == {"client-clock"}
