@@ -98,7 +98,9 @@ TEST(UnusedTime, CallerThatRetriesWantsTheLockFromItsFirstRefusal) {
                        pause);
   };
   EXPECT_NEAR(unused_seconds(behind_holder(tries("200ms"), kHolderCrashes)), 8.1, 0.15);
-  EXPECT_LT(unused_seconds(behind_holder(tries("3s"), kHolderCrashes)), 0.1);
+  // After a long pause, only another refusal shows that the lock was blocked: here at 4 s and 7 s.
+  EXPECT_NEAR(unused_seconds(behind_holder(tries("3s"), kHolderCrashes)), 5.0, 0.1);
+  EXPECT_LT(unused_seconds(behind_holder(tries("11s"), kHolderCrashes)), 0.1);
 }
 
 TEST(UnusedTime, IsForEverOnlyIfTheLockStaysStuckBeyondAnyExpiry) {
