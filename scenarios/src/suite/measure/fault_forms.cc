@@ -54,9 +54,10 @@ Forms network_delays(const Stage& stage) {
                                     at.heals ? std::optional(stage.lead) : std::nullopt);
     };
   };
-  // After an earlier job, an acquire needs fewer round trips, and so outlasts a longer delay.
+  // After an earlier job, an acquire needs fewer round trips, and so outlasts a longer delay. A
+  // short delay then also hits the request itself, and not only the opening of its connection.
   return {{holder, kBeforeCalls | kBetweenJobs, kBeforeAcquire, delay(Direction::to_client), true},
-          {holder, kBeforeCalls, kBeforeCalls, delay(Direction::to_server), true}};
+          {holder, kBeforeCalls, kBeforeCalls | kBetweenJobs, delay(Direction::to_server), true}};
 }
 
 Forms outages(const Stage& stage) {

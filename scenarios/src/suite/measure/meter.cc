@@ -17,6 +17,9 @@ constexpr int kLargestFaultInTtls = 2, kLongestJobInTtls = 10;
 // Two callers split the votes of three masters in three of four races, and a failed master is the
 // winner's in two of three. So eight seeds miss that case for one lock in 250.
 constexpr std::uint64_t kSeedsOfRace = 8;
+// A release races with the resets of restarted masters. With five of them, it fails on a majority
+// in one run of five. Fourteen seeds find that 19 times out of 20.
+constexpr std::uint64_t kSeedsOfResets = 14;
 // The length of an election is luck, and varies by about a second: the interval of Sentinel's
 // pings, and twice the random delay of a Cluster replica. If a hold ends that close to the
 // promotion, 30 seeds find a result that one election in ten has, 19 times out of 20.
@@ -26,6 +29,7 @@ constexpr std::uint64_t kSeedsOfElection = 3, kSeedsOfCloseElection = 30;
 // A renewal that has timed out is sent again, at a time that only the lock knows. These are for
 // how long that packet stays lost. They cover one doubling of TCP's timer in equal ratios.
 constexpr std::array kPercentsOfTimeout{52, 62, 74, 88};
+constexpr std::uint64_t kSeedsOfSlowTcp = 1 + kPercentsOfTimeout.size();
 
 // A server that loses its fencing counter issues this many tokens again.
 constexpr int kJobsBeforeLostCounter = 10;
@@ -104,6 +108,7 @@ class RowMeter {
     for (const auto& [experiment, tolerance] : tried) {
       if (tolerance != figures_.tolerance) find_overlap(experiment);
     }
+    for (const auto& [experiment, tolerance] : tried) try_ordinary_tcp(experiment);
 
     const Duration short_job = std::min<Duration>(job_, stage_.short_job);
     const auto onsets = find_onsets(stage_, short_job, {stage_.waiting_rival({})});
@@ -158,7 +163,8 @@ class RowMeter {
     if (size > Duration() && size != required_ && size != result_.largest) {
       experiment.size += stage_.lead;
     }
-    if (experiment.form->drops_packets && !experiment.heals && size != result_.largest) {
+    const bool has_slow_tcp = experiment.form->drops_packets && experiment.seed <= kSeedsOfSlowTcp;
+    if (has_slow_tcp && !experiment.heals && size != result_.largest) {
       // The seed selects which packet TCP repeats latest: the first that is lost, which leaves up
       // to a lead after the onset, or that of a retry.
       const Duration outage =
@@ -368,11 +374,27 @@ class RowMeter {
     }
   }
 
+  bool repeats_lost_renewal(const Experiment& experiment) const {
+    return experiment.form->drops_packets && stage_.timeout &&
+           experiment.onset.phase == kBeforeRenewal;
+  }
+
+  // The retries of a renewal race with those of TCP, so the slowest TCP is not always the worst.
+  // Confirms the tolerance with seeds that were not chosen for their timers.
+  void try_ordinary_tcp(Experiment experiment) {
+    if (!repeats_lost_renewal(experiment) || figures_.has_one_holder) return;
+    for (std::uint64_t i = 1; i <= kSeedsOfRace && figures_.tolerance > Duration(); ++i) {
+      experiment.seed = kSeedsOfSlowTcp + i;
+      try_size(experiment, figures_.tolerance);
+    }
+  }
+
   std::uint64_t seeds_for(const Experiment& experiment) const {
     const Phase phase = experiment.onset.phase;
-    if (experiment.form->drops_packets && stage_.timeout && phase == kBeforeRenewal) {
-      return 1 + kPercentsOfTimeout.size();
-    }
+    if (repeats_lost_renewal(experiment)) return kSeedsOfSlowTcp;
+    const bool resets_several =
+        (row_ == Row::restart || row_ == Row::power_loss) && stage_.parts.masters.size() > 1;
+    if (resets_several && phase == kBeforeRelease && figures_.unused < ttl_) return kSeedsOfResets;
     if (phase == kAfterRace || phase == kDuringFsync) return kSeedsOfRace;
     const bool elects = needs_promotion(row_) && plan::failover_ms(stage_.subject.scenario) > 0;
     if (!elects) return 1;
@@ -384,9 +406,13 @@ class RowMeter {
 
   void find_unused_time(Experiment experiment) {
     const Phase phase = experiment.onset.phase;
-    if (phase == kBetweenJobs) {
+    if (phase == kBetweenJobs && !info(row_).has_size) {
       try_lost_release(experiment);
       return try_lost_counter(experiment);
+    }
+    if (phase == kBetweenJobs) {
+      experiment.earlier_jobs = 1;
+      experiment.idle = 2 * stage_.round_trip;  // The fault begins after the first.
     }
     if (row_ == Row::server_clock) try_rejected_release(experiment);
     if (needs_promotion(row_)) {
@@ -411,8 +437,9 @@ class RowMeter {
         experiment.rivals.emplace_back(stage_.waiting_rival(size)).arrival += stage_.lead;
       }
       // A key that a late request creates blocks only those who come after it.
-      if (size > Duration() && (phase == kBeforeAcquire || phase == kInAcquire)) {
-        experiment.rivals.front().arrival += size + stage_.lead;
+      if (size > Duration() && (phase & (kBeforeAcquire | kInAcquire | kBetweenJobs)) != 0) {
+        const Duration earlier = experiment.earlier_jobs * (experiment.job + 3 * stage_.lead);
+        experiment.rivals.front().arrival += earlier + size + stage_.lead;
       }
       try_size(experiment, size);
     }
