@@ -5,7 +5,7 @@ import dataclasses
 from entries import Error
 from install import install, install_host
 from program import Result, write_baseline
-from score import Score, score_search
+from score import Score, matches, remains, score_search
 
 # The planted locks also get random runs. The real libraries get none. A budget must exceed the
 # planned runs, of which a driver on three servers has about 900.
@@ -54,7 +54,11 @@ def run_searches(program, entry, row):
         file = installed.folder / entry.folder.name / "lock.json"
         if baseline is not None:
             write_baseline(file, baseline)
-        result = program.search(file, None, installed.identity, installed.environment)
+
+        def is_wanted(bug):
+            return baseline is not None and matches(entry, bug) and not remains(bug, baseline.findings)
+
+        result = program.search_past_other_bugs(file, is_wanted, installed.identity, installed.environment)
         row.details.append(describe(f"search, {version}", result))
         return result
 

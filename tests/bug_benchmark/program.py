@@ -35,6 +35,7 @@ class Finding:
     first_run: int = 0
     is_symptom: bool = False  # The report lists it under another bug, with the same line.
     property: str = ""  # The property that it harms.
+    id: str = dataclasses.field(default="", compare=False)  # As in "accept".
 
     def __str__(self):
         return f"{self.label} {self.cause}" + (f" in {self.call}" if self.call else "")
@@ -88,10 +89,24 @@ class Program:
         (search,) = searches
         if not search["tested"]:
             raise Error(f"the search tested nothing; see {folder}/output.txt")
-        findings = [Finding(part["label"], part["cause"], part["call"], one["first_run"], part is not one, part["property"])
+        findings = [Finding(part["label"], part["cause"], part["call"], one["first_run"], part is not one, part["property"],
+                            part["id"])
                     for one in search["findings"] for part in [one, *one["also"]] if part["label"] != "design limit"]
         is_complete = search["complete"] and not search["interrupted"] and search["runs"] >= (runs or 0)
         return Result(findings, seconds, folder, is_complete, search["table"], search["work"])
+
+    def search_past_other_bugs(self, file, is_wanted, identity="", environment=None):
+        """Returns the result of the planned trials. If an unwanted bug without a fault ends the test early,
+        accepts that bug and tests again, as the output advises."""
+        accepted = {}
+        while True:
+            arguments = ["--set", "accept=" + json.dumps(accepted)] if accepted else []
+            result = self.search(file, None, identity, environment, arguments)
+            bugs = [one for one in result.findings if one.label == "bug"]
+            blocking = {one.id: "Another bug" for one in bugs if one.id.endswith("no fault)") and one.id not in accepted}
+            if result.is_complete or not blocking or any(map(is_wanted, bugs)):
+                return result
+            accepted |= blocking
 
     def run(self, file, facts, world, identity, environment):
         """Returns the result of `holdfast run` with `facts` as the required facts."""
