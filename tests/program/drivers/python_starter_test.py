@@ -28,6 +28,14 @@ def starter():
     return starter
 
 
+def test_starter_is_red_and_green_after_the_remedy(starter):
+    assert starter.check("test --fail-fast", 1).bugs == {"deleted-by-non-owner"}
+    script = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end"
+    starter.edit("self.client.get(self.key) == self.token and self.client.delete(self.key)",
+                 f"self.client.eval({script!r}, 1, self.key, self.token)")
+    starter.check("test", 0)
+
+
 def test_line_is_in_the_terminal_and_on_the_page(starter):
     starter.assert_line("client.delete(")
     page = Path("reports-out/mylock-sim-seed-1.html")

@@ -16,11 +16,11 @@ README = (ROOT / "README.md").read_text()
 TUTORIAL, RUNNERS = (ROOT / "scenarios/docs/tutorial.md").read_text().split("\n## 6. ")
 
 
-def section(title):
-    return re.search(rf"^#+ {title}\n.*?(?=^##)", README, re.M | re.S)[0]
+def section(title, page=README):
+    return re.search(rf"^#+ {title}\n.*?(?=^##)", page, re.M | re.S)[0]
 
 
-LIBRARY_SECTION = section("Bugs in published libraries")
+LIBRARY_SECTION = section("Java and Go", (ROOT / "scenarios/docs/benchmark.md").read_text())
 SCENARIO_SECTION = section("Run scenario files")
 CI_SECTION = section("Keep a safety suite in CI")
 # Matches a fenced block, or inline code with the words that make it a new file.
@@ -116,8 +116,11 @@ class Reader:
 
 
 class TestSimulated(Reader):
-    def test_readme_goes_from_red_to_green(self):
-        self.follow(README.replace(LIBRARY_SECTION, "").replace(SCENARIO_SECTION, "").replace(CI_SECTION, ""), commands=5)
+    def test_readme_shows_a_real_report(self):
+        self.follow(section("Read a violation report"), commands=1)
+
+    def test_tutorial_goes_from_red_to_green(self):
+        self.follow(TUTORIAL, commands=6)
 
     def test_page_of_reports_has_real_output(self):
         page = (ROOT / "scenarios/docs/reports.md").read_text()
@@ -138,14 +141,11 @@ class TestRealRedis(Reader):
 
 @pytest.mark.drivers
 class TestDrivers(Reader):
-    def test_tutorial_goes_from_red_to_green(self):
-        self.follow(TUTORIAL, commands=6)
-
-    def test_readme_goes_from_a_baseline_to_a_worse_row(self):
+    def test_readme_goes_from_a_met_requirement_to_a_missed_one(self):
         del os.environ["HOLDFAST_PYTHON"]  # It would replace the pinned redis-py with Debian's.
         self.follow(CI_SECTION, commands=3)
 
-    def test_readme_finds_the_bug_in_redsync(self):
+    def test_benchmark_page_finds_the_bug_in_redsync(self):
         self.follow(LIBRARY_SECTION, commands=1)
 
     def test_runners_fail_with_the_finding_and_pass_without_one(self):

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # usage: workflow_test.sh BUILD
 # Installs the program, and checks that a saved finding fails in another checkout. The test of the
-# README goes on to the corrected lock.
+# tutorial goes on to the corrected lock.
 set -Eeuo pipefail
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
