@@ -36,8 +36,7 @@ fi
 # Prints the lines, then runs both scenarios in both worlds. Only Ctrl-C ends the script early.
 compare() {
   printf '%s\n' '' "${@:3}" ''
-  "$holdfast" run "$1" "$2" --world both --out "reports-out/$1" |
-    sed -u '/^$/d; s/^/   /' || status=$?
+  "$holdfast" run "$1" "$2" --world both --out "reports-out/$1" || status=$?
   [ "$status" != 130 ] || exit "$status"
 }
 

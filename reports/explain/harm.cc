@@ -10,16 +10,19 @@
 namespace holdfast::report {
 
 std::string what_happened(const std::vector<check::Check>& violated, bool is_semaphore) {
-  std::vector<std::string> felt;
+  std::vector<std::string> declared, felt;
   std::string most_severe;
   for (const check::CheckInfo& check : check::all_checks()) {
     if (std::ranges::count(violated, check.id) == 0) continue;
     const bool exceeds_permits = is_semaphore && check.id <= check::Check::lease_exclusion;
     std::string harm(check.harm);
     if (exceeds_permits) harm.replace(0, harm.find(' '), "too many");
-    if (check.is_felt) felt.push_back(harm);
+    if (check.is_felt) (check.needs(check::kDeclaration) ? declared : felt).push_back(harm);
     if (most_severe.empty()) most_severe = harm;
   }
+
+  // What the file has asked to check, such as its stock, matters most to its author.
+  felt.insert(felt.begin(), declared.begin(), declared.end());
   return felt.empty() ? most_severe : listed(felt);
 }
 

@@ -19,12 +19,13 @@ std::string_view coded(const std::array<std::string_view, N>& names, auto code) 
 
 // These tables are indexed by the values of the corresponding enums.
 constexpr std::array<std::string_view, 8> kAcquireOutcomes = {
-    "acquired",    "taken",   "too_late",  "no_replica_ack",
-    "unreachable", "refused", "cancelled", "invalid"};
-constexpr std::array<std::string_view, 4> kReleaseOutcomes = {"released", "already_expired",
-                                                              "not_owner", "unknown"};
-constexpr std::array<std::string_view, 5> kLossReasons = {"expired", "stolen", "quorum_lost",
-                                                          "max_hold", "released"};
+    "acquired",    "taken",   "granted too late", "too few replicas acknowledged",
+    "unreachable", "refused", "cancelled",        "invalid"};
+constexpr std::array<std::string_view, 4> kReleaseOutcomes = {"released", "already expired",
+                                                              "not the owner", "unknown"};
+constexpr std::array<std::string_view, 5> kLossReasons = {
+    "expired", "another owner has the key", "too few servers confirmed its key",
+    "held for the longest time allowed", "released"};
 constexpr std::array<std::string_view, 6> kDropCauses = {"",        "a flush",  "an eviction",
                                                          "a crash", "a resync", "a failover"};
 

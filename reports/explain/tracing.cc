@@ -92,9 +92,12 @@ void add_ignored_loss(Chain& chain, const Record& record, const Grant& grant) {
   if (ignored.written == kNoEvent) return;
 
   const Event& notified = record.event(ignored.notified);
-  const std::string_view how = notified.kind == Kind::held_returned
-                                   ? "held() returned false"
-                                   : loss_reason_name(notified.loss_reason());
+  std::string_view how = "its library reported the loss";
+  if (notified.kind == Kind::held_returned) {
+    how = "held() returned false";
+  } else if (record.history.setup.claims_of(grant.actor).records_requests) {
+    how = loss_reason_name(notified.loss_reason());
+  }
   chain.add(ignored.notified, weight::kIndirect,
             fmt::format("{} learned that it had lost {} ({}) but sent a write anyway at {}{}",
                         record.actor(grant.actor), record.resource(grant.resource), how,

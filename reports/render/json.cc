@@ -96,12 +96,12 @@ OrderedJson cause_json(const CausalStep& cause) {
 OrderedJson explanation_json(const Explanation& why) {
   OrderedJson json;
   json["sentence"] = why.sentence;
-  json["invariant"] = check::name(why.finding.check);
+  json["check"] = check::name(why.finding.check);
   json["definition"] = check::info(why.finding.check).meaning;
   json["cause"] = why.finding.entry().name;
   json["call"] = name(why.finding.call);
-  json["causes"] = OrderedJson::array();
-  for (const CausalStep& cause : why.causes) json["causes"].push_back(cause_json(cause));
+  json["steps"] = OrderedJson::array();
+  for (const CausalStep& cause : why.causes) json["steps"].push_back(cause_json(cause));
   if (!why.other_faults.empty()) json["other_faults"] = why.other_faults;
   if (!why.command.id.empty()) json["command"]["id"] = why.command.id;
   if (!why.command.script.empty()) json["command"]["script"] = why.command.script;
@@ -117,7 +117,7 @@ OrderedJson explanation_json(const Explanation& why) {
   }
   json["also"] = OrderedJson::array();
   for (const Explanation::Also& also : why.also) {
-    json["also"].push_back({{"invariant", check::name(also.check)},
+    json["also"].push_back({{"check", check::name(also.check)},
                             {"sentence", also.sentence},
                             {"cause", cause_json(also.cause)}});
   }
@@ -158,7 +158,7 @@ OrderedJson violation_json(const ViolationRun& run) {
   OrderedJson json;
   json["seed"] = run.seed;
   json["fingerprint"] = fmt::format("{:016x}", run.history.fingerprint);
-  json["reproduce"] = run.reproduce;
+  json["replay"] = run.reproduce;
   json["rerun_identical"] = run.rerun_identical;
   if (!run.versions.empty()) json["versions"] = run.versions;
   if (!run.on_real_redis.empty()) json["on_real_redis"] = run.on_real_redis;
@@ -250,10 +250,10 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   json["seconds"] = s.seconds;
   json["text"] = s.text;
 
-  json["invariants"] = OrderedJson::array();
+  json["checks"] = OrderedJson::array();
   for (const CheckCount& count : s.checks) {
-    OrderedJson& one = json["invariants"].emplace_back();
-    one["invariant"] = check::name(count.check);
+    OrderedJson& one = json["checks"].emplace_back();
+    one["check"] = check::name(count.check);
     one["expected"] = count.expected;
     one["met"] = count.met;
     one["held"] = count.held;
@@ -275,7 +275,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
 
 std::string render_json(const Report& report) {
   OrderedJson json;
-  json["holdfast_report"] = 1;
+  json["holdfast_report"] = 2;
   json["program_version"] = report.program_version;
   json["interrupted"] = report.interrupted;
   json["requested"] = report.requested;

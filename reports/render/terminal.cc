@@ -52,11 +52,19 @@ std::string short_verdict(const ScenarioResult& scenario) {
          (scenario.met ? ", as expected" : ", but not as expected");
 }
 
+std::string detail_row(std::string_view label, std::string_view text, std::size_t columns) {
+  return wrap_after(fmt::format("  {:<8}", label), text, columns);
+}
+
 // Says why a scenario failed, and how to see it again.
-std::string failure_rows(const ScenarioResult& scenario, bool is_alone) {
-  const auto row = [](std::string_view label, const std::string& text) {
-    return text.empty() ? "" : fmt::format("  {:<8}{}\n", label, escape_terminal(text));
+std::string failure_rows(const ScenarioResult& scenario, bool is_alone, std::size_t columns) {
+  const auto row = [&](std::string_view label, const std::string& text) {
+    return detail_row(label, text, columns);
   };
+  const auto replay = [](const std::string& command) {
+    return detail_row("replay:", command, kUnwrapped);
+  };
+
   std::string out;
   const bool is_worse = !scenario.unnamed_bugs.empty() ||
                         std::ranges::any_of(scenario.checks, [](const CheckCount& count) {
@@ -68,12 +76,12 @@ std::string failure_rows(const ScenarioResult& scenario, bool is_alone) {
                          });
   if (scenario.is_unused_too_long) {
     out += row("what:", R"(The lock was unused for longer than "max_unused".)") +
-           row("replay:", scenario.replay);
+           replay(scenario.replay);
     if (!is_worse) return out;
   }
   if (is_better) {
     out += row("what:", "An expected violation is missing, and there is no new one.") +
-           row("replay:", scenario.replay);
+           replay(scenario.replay);
   } else if (!scenario.violations.empty()) {
     const ViolationRun& run = scenario.violations.front();
     const Story story = story_of(run);
@@ -81,9 +89,9 @@ std::string failure_rows(const ScenarioResult& scenario, bool is_alone) {
     for (const check::LabelledCause& cause : run.labels) {
       out += row("cause:", fmt::format("{} ({}): {}", name(cause.label), cause.name, cause.reason));
     }
-    out += row("remedy:", story.action) + row("replay:", run.reproduce);
+    out += row("remedy:", story.action) + replay(run.reproduce);
   } else {
-    out += row("cause:", scenario.missed_because) + row("replay:", scenario.replay);
+    out += row("cause:", scenario.missed_because) + replay(scenario.replay);
   }
 
   // Suggest an "expect" that matches the result, because the scenario's author may intend the harm.
@@ -96,18 +104,25 @@ std::string failure_rows(const ScenarioResult& scenario, bool is_alone) {
 
 }  // namespace
 
-std::string render_line(const ScenarioResult& scenario, std::size_t name_width, bool colour) {
+std::string render_line(const ScenarioResult& scenario, std::size_t name_width, bool colour,
+                        std::size_t columns) {
+  constexpr std::size_t kMark = 7, kGap = 2;
+  const std::string run = fmt::format(
+      "  {}  {:<4} {:>10} {:>5.1f} s", padded(escape_terminal(scenario.name), name_width),
+      world_name(scenario.world), counted(scenario.runs, "run"), scenario.seconds);
+  std::string verdict = short_verdict(scenario);
+  if (!scenario.retry_reason.empty()) verdict += " (retried)";
+  if (scenario.lateness > 0) verdict += " (machine too busy)";
+  if (!scenario.server.empty()) verdict += " [" + escape_terminal(scenario.server) + "]";
+
   const char* const met_colour = scenario.starved ? "33" : "32";
-  return fmt::format("{}  {}  {:<4} {:>10} {:>5.1f} s  {}{}{}{}\n",
-                     painted(padded(mark(scenario), 7), scenario.met ? met_colour : "1;31", colour),
-                     padded(escape_terminal(scenario.name), name_width), world_name(scenario.world),
-                     counted(scenario.runs, "run"), scenario.seconds, short_verdict(scenario),
-                     scenario.retry_reason.empty() ? "" : " (retried)",
-                     scenario.lateness > 0 ? " (machine too busy)" : "",
-                     scenario.server.empty() ? "" : " [" + escape_terminal(scenario.server) + "]");
+  const std::string head =
+      painted(padded(mark(scenario), kMark), scenario.met ? met_colour : "1;31", colour) + run;
+  if (kMark + width(run) + kGap + width(verdict) <= columns) return head + "  " + verdict + "\n";
+  return head + "\n" + wrap_after(padded("", kMark + 2 * kGap), verdict, columns);
 }
 
-std::string render_details(const Report& report, bool colour) {
+std::string render_details(const Report& report, bool colour, std::size_t columns) {
   const bool single = std::ranges::all_of(report.scenarios, [&](const ScenarioResult& scenario) {
     return scenario.file == report.scenarios.front().file;
   });
@@ -117,36 +132,40 @@ std::string render_details(const Report& report, bool colour) {
     if (!single && !scenario.has_warning && (scenario.met || scenario.interrupted)) continue;
     const auto title = fmt::format("{} ({}){}{}", scenario.name, world_text(scenario),
                                    scenario.description.empty() ? "" : ": ", scenario.description);
-    out += painted(escape_terminal(title), scenario.met ? "1" : "1;31", colour) + "\n";
-    out += "  expect: " + escape_terminal(scenario.expectation_text) + "\n";
+    for (const std::string& line : wrap(title, columns)) {
+      out += painted(line, scenario.met ? "1" : "1;31", colour) + "\n";
+    }
+    out += detail_row("expect:", scenario.expectation_text, columns);
+
     // The verdict may quote a stack trace or a script's error. Mark its further lines as quoted.
     std::istringstream verdict(full_verdict(scenario));
-    const char* prefix = "  result: ";
-    for (std::string line; std::getline(verdict, line); prefix = "  | ") {
-      out += prefix + escape_terminal(line) + "\n";
-    }
+    std::string line;
+    if (std::getline(verdict, line)) out += detail_row("result:", line, columns);
+    while (std::getline(verdict, line)) out += "  | " + escape_terminal(line) + "\n";
+
     if (scenario.unused > 0) {
-      out += "  unused: " + unused_text(scenario.unused) + ", while a caller wanted the lock\n";
-      if (!scenario.unused_remedy.empty()) out += "  remedy: " + scenario.unused_remedy + "\n";
+      const std::string unused = unused_text(scenario.unused) + ", while a caller wanted the lock";
+      out += detail_row("unused:", unused, columns) +
+             detail_row("remedy:", scenario.unused_remedy, columns);
     }
-    if (!scenario.met && !scenario.interrupted) out += failure_rows(scenario, single);
+    if (!scenario.met && !scenario.interrupted) out += failure_rows(scenario, single, columns);
     for (const ViolationRun& run : scenario.violations) {
-      if (!run.html_path.empty()) out += "  report: " + escape_terminal(run.html_path) + "\n";
+      out += detail_row("report:", run.html_path, kUnwrapped);
     }
     for (const ViolationRun& run : scenario.traces) {
-      if (!run.html_path.empty()) out += "  trace:  " + escape_terminal(run.html_path) + "\n";
+      out += detail_row("trace:", run.html_path, kUnwrapped);
     }
     out += "\n";
   }
   return out;
 }
 
-std::string render_summary(const Report& report) {
+std::string render_summary(const Report& report, std::size_t columns) {
   std::uint64_t runs = 0;
   for (const ScenarioResult& scenario : report.scenarios) runs += scenario.runs;
   std::string out;
   for (const SkippedScenario& scenario : report.skipped) {
-    out += "skipped  " + escape_terminal(skipped_text(scenario)) + "\n";
+    out += wrap_after("skipped  ", skipped_text(scenario), columns);
   }
   out += fmt::format("{}, {}.", headline(report), counted(runs, "run"));
   if (report.interrupted) out += " " + interruption(report);

@@ -75,7 +75,7 @@ std::string joined(Lines lines) {
 
 std::string render_violation(const ScenarioResult& scenario, const ViolationRun& run, bool colour,
                              std::size_t columns) {
-  columns = std::max<std::size_t>(columns, 60);
+  columns = std::max(columns, kFewestColumns);
   const Explanation& why = run.explanation;
 
   Lines head;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "reports/render/escape.h"
 
@@ -38,6 +39,16 @@ std::vector<std::string> wrap(std::string_view untrusted, std::size_t columns) {
   }
 
   if (!line.empty() || lines.empty()) lines.push_back(line);
+  return lines;
+}
+
+std::string wrap_after(std::string head, std::string_view untrusted, std::size_t columns) {
+  if (untrusted.empty()) return "";
+  const std::size_t indent = width(head);
+  std::string lines;
+  for (const std::string& line : wrap(untrusted, columns - std::min(columns, indent))) {
+    lines += std::exchange(head, std::string(indent, ' ')) + line + "\n";
+  }
   return lines;
 }
 

@@ -1,8 +1,10 @@
 // Acquires several locks, either all of them or none.
 //
-//   std::vector<std::string> keys = {"stock/7", "stock/3"};  // Named for GCC 12; see
-//   lock_client.h. AcquireAllResult result = co_await acquire_all(client, keys, options,
-//   std::stop_token()); if (!result.leases) co_return;  // result.text has the reason. work();
+//   // GCC 12 needs a named variable here; see lock_client.h.
+//   std::vector<std::string> keys = {"stock/7", "stock/3"};
+//   AcquireAllResult result = co_await acquire_all(client, keys, options, std::stop_token());
+//   if (!result.leases) co_return;  // result.text has the reason.
+//   work();
 //   ReleaseOutcome outcome = co_await result.leases->release();
 #pragma once
 

@@ -3,7 +3,7 @@
 
 // CMake reads the version from these three lines.
 #define HOLDFAST_VERSION_MAJOR 0
-#define HOLDFAST_VERSION_MINOR 7
+#define HOLDFAST_VERSION_MINOR 8
 #define HOLDFAST_VERSION_PATCH 0
 
 // The version as one number, for use in #if. Version 1.2.3 is 1002003.

@@ -13,6 +13,7 @@
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
 #include "reports/render/terminal.h"
+#include "reports/render/wrap.h"
 #include "scenarios/src/model/files/trust.h"
 #include "scenarios/src/model/text/duration.h"
 
@@ -41,23 +42,23 @@ std::string escape_lines(std::string_view text, bool colour) {
   return escaped;
 }
 
-// Returns the terminal's width, which COLUMNS overrides. Redirected output has a fixed width.
-std::size_t terminal_columns() {
-  if (isatty(STDOUT_FILENO) == 0) return report::kTerminalColumns;
-  if (const char* text = std::getenv("COLUMNS")) {  // NOLINT(concurrency-mt-unsafe): one thread
-    if (const auto columns = model::parse_number<std::size_t>(text); columns > 0U) return *columns;
-  }
-  winsize size{};
-  if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0) return size.ws_col;
-  return report::kTerminalColumns;
-}
-
 bool use_colour() {
   // NOLINTNEXTLINE(concurrency-mt-unsafe): one thread
   return isatty(STDOUT_FILENO) != 0 && std::getenv("NO_COLOR") == nullptr;
 }
 
 }  // namespace
+
+std::size_t terminal_columns() {
+  if (isatty(STDOUT_FILENO) == 0) return report::kTerminalColumns;
+
+  const char* const variable = std::getenv("COLUMNS");  // NOLINT(concurrency-mt-unsafe): one thread
+  std::size_t columns =
+      variable == nullptr ? 0 : model::parse_number<std::size_t>(variable).value_or(0);
+  winsize size{};
+  if (columns == 0 && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0) columns = size.ws_col;
+  return columns == 0 ? report::kTerminalColumns : std::max(columns, report::kFewestColumns);
+}
 
 void print(std::string_view text) {
   const std::string escaped = escape_lines(text, isatty(STDOUT_FILENO) != 0);
@@ -66,13 +67,21 @@ void print(std::string_view text) {
 
 void print_escaped_line(std::string_view text) { print(report::escape_terminal(text) + "\n"); }
 
+void print_sentence(std::string_view text) {
+  const bool is_terminal = isatty(STDOUT_FILENO) != 0;
+  print(report::wrap_after("", text, is_terminal ? terminal_columns() : report::kUnwrapped));
+}
+
 void print_note(std::string_view text) {
   std::fprintf(stderr, "%s\n", escape_lines(text, /*colour=*/false).c_str());
 }
 
 void show_status(std::string_view status) {
   if (isatty(STDERR_FILENO) == 0) return;
-  std::fprintf(stderr, "\r\033[K%s", report::escape_terminal(status).c_str());
+  // A line that wraps could not be replaced.
+  const std::string line =
+      report::shortened(report::escape_terminal(status), terminal_columns() - 1);
+  std::fprintf(stderr, "\r\033[K%s", line.c_str());
 }
 
 void Progress::show(const std::function<std::string()>& text) {
@@ -125,7 +134,7 @@ std::optional<std::string> output_error() {
 }
 
 void print_line(const report::ScenarioResult& result, std::size_t name_width) {
-  print(render_line(result, name_width, use_colour()));
+  print(render_line(result, name_width, use_colour(), terminal_columns()));
 }
 
 void print_violations(const report::ScenarioResult& result) {
@@ -135,7 +144,7 @@ void print_violations(const report::ScenarioResult& result) {
 }
 
 void print_report(const report::Report& report, bool explain) {
-  print("\n" + render_details(report, use_colour()));
+  print("\n" + render_details(report, use_colour(), terminal_columns()));
   for (const report::ScenarioResult* one : failures_first(report)) {
     const report::ScenarioResult& result = *one;
     if (explain) print_violations(result);
@@ -145,7 +154,7 @@ void print_report(const report::Report& report, bool explain) {
       if (!was_printed && !trace.output.empty()) print(render_output(trace) + "\n");
     }
   }
-  print(render_summary(report));
+  print(render_summary(report, terminal_columns()));
 }
 
 }  // namespace holdfast::cli

@@ -16,11 +16,17 @@
 
 namespace holdfast::cli {
 
+// Returns the terminal's width, which COLUMNS overrides. Redirected output has a fixed width.
+std::size_t terminal_columns();
+
 // Prints `text` to stdout and flushes it. If stdout is a terminal, keeps the colours of painted().
 void print(std::string_view text);
 
 // Prints `text` to stdout as one line, even if it contains line breaks.
 void print_escaped_line(std::string_view text);
+
+// Likewise, but wraps it on a terminal. In a log it stays one line, which a script can search for.
+void print_sentence(std::string_view text);
 
 // Prints a line, or the lines of a stack trace, to stderr.
 void print_note(std::string_view text);

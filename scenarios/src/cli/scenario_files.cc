@@ -165,7 +165,7 @@ std::string replace_missing_finding(const std::string& path) {
   if (folder.extension() != model::kFindingsSuffix || model::is_file(path)) return path;
   std::string lock_file = model::lock_file_beside(folder, model::kFindingsSuffix);
   if (lock_file.empty()) return path;
-  print_escaped_line(path + " does not exist, so a search of " + lock_file + " takes its place.");
+  print_sentence(path + " does not exist, so a search of " + lock_file + " takes its place.");
   return lock_file;
 }
 

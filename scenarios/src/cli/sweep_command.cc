@@ -45,7 +45,7 @@ po::options_description sweep_options() {
       "PATH=A,B,C, PATH=FROM..TO (in steps of 1, 2, 5, 10, ...) or PATH=FROM..TO:STEP");
   add("set", po::value<Arguments>(), kSetHelp);
   add("allow-exec", kAllowExecHelp);
-  add("property,invariant", po::value<std::string>(), "what to count (default: mutual-exclusion)");
+  add("property", po::value<std::string>(), "what to count (default: mutual-exclusion)");
   add("target", po::value<double>(), "acceptable violations per day (default: 1)");
   add("seeds", po::value<Count>(), "runs per value (default: 100)");
   add("budget", po::value<std::string>(),

@@ -74,12 +74,12 @@ std::optional<std::string> update_baseline(const plan::Subject& subject,
     if (std::ranges::any_of(done.findings, &search::ExplainedExample::fails)) {
       reason = R"(fix each finding first, or list it in "accept")";
     }
-    print_escaped_line(fmt::format("Did not record {}: {}.", path, reason));
+    print_sentence(fmt::format("Did not record {}: {}.", path, reason));
     return std::nullopt;
   }
 
   auto problem = report::write_file(path, baseline_text(make_baseline(subject, *done.table)));
-  if (!problem) print_escaped_line("Recorded " + path + ". Commit it.");
+  if (!problem) print_sentence("Recorded " + path + ". Commit it.");
   return problem;
 }
 

@@ -52,6 +52,8 @@ namespace {
 
 using std::chrono::steady_clock;
 
+std::size_t text_columns() { return std::min(terminal_columns(), suite::kTextColumns); }
+
 // Prints the steps of a saved finding that the user has asked for.
 void print_steps(const search::ExplainedExample& example) {
   report::ScenarioResult steps;
@@ -71,9 +73,10 @@ void print_steps(const suite::Table& table) {
       steps.world = history::World::sim;
       steps.name = row.name();
       if (run.is_trace) {
-        print(fmt::format("\n{}: {}\nFaults: {}\nTimeline: {}\n", row.name(),
-                          run.explanation.summary.headline,
-                          suite::faults_text(run.history.fault_text), run.reproduce));
+        print("\n");
+        print_sentence(row.name() + ": " + run.explanation.summary.headline);
+        print_sentence("Faults: " + suite::faults_text(run.history.fault_text));
+        print_escaped_line("Timeline: " + run.reproduce);
       } else {
         steps.violations.push_back(run);
         print_violations(steps);
@@ -93,13 +96,12 @@ std::string progress_text(std::uint64_t runs, std::uint64_t planned, double seco
                      report::grouped(planned), std::ceil(left));
 }
 
-// Returns a line for each entry of "accept" that is too narrow, or no longer needed. Only a search
+// Prints a line for each entry of "accept" that is too narrow, or no longer needed. Only a search
 // with all faults can show the latter.
-std::string unused_accepts(const plan::Subject& subject, const plan::FaultFilter& filter,
-                           const suite::TestResult& done) {
+void print_unused_accepts(const plan::Subject& subject, const plan::FaultFilter& filter,
+                          const suite::TestResult& done) {
   const bool has_all_faults = !done.result.is_replay && filter.kinds.empty() &&
                               filter.max_faults == plan::FaultFilter().max_faults;
-  std::string text;
   for (const model::Accepted& entry : subject.scenario.accepted) {
     const auto is_covered = [&](const auto& example) {
       return entry.name.covers(example.second.finding);
@@ -108,13 +110,14 @@ std::string unused_accepts(const plan::Subject& subject, const plan::FaultFilter
       return one.fails && std::ranges::count(entry.name.titles, one.finding.title()) > 0;
     };
     if (std::ranges::any_of(done.findings, has_title)) {
-      text += fmt::format("The accepted \"{}\" does not cover the id of the bug.\n", entry.written);
+      print_sentence(
+          fmt::format("The accepted \"{}\" does not cover the id of the bug.", entry.written));
     } else if (has_all_faults && done.has_passed() &&
                std::ranges::none_of(done.result.examples, is_covered)) {
-      text += fmt::format("{} was not found; you can remove it from \"accept\".\n", entry.written);
+      print_sentence(
+          fmt::format("{} was not found; you can remove it from \"accept\".", entry.written));
     }
   }
-  return text;
 }
 
 // Writes the pages, junit.xml, report.md and the evidence. Returns the first error.
@@ -230,10 +233,11 @@ class LockTest {
 
   search::SearchResult replay() {
     for (const std::string& file : saved_.outdated) {
-      print(file + " no longer applies to this lock; you can delete it.\n");
+      print_sentence(file + " no longer applies to this lock; you can delete it.");
     }
     if (saved_.unfitting) {
-      print("The finding's faults may no longer fit the lock, so a search takes its place.\n");
+      print_sentence(
+          "The finding's faults may no longer fit the lock, so a search takes its place.");
     }
     search::SearchResult result =
         saved_.replay({.should_stop = [] { return interrupted.load(); },
@@ -406,7 +410,8 @@ class LockTest {
       if (is_first && earlier != example.symptoms.end()) {
         print("\nThe next finding explains " + earlier->title() + " above, and replaces it.");
       }
-      print(is_first ? suite::render_finding(example) : suite::render_worse_finding(example));
+      print(is_first ? suite::render_finding(example, text_columns())
+                     : suite::render_worse_finding(example, text_columns()));
     }
   }
 
@@ -421,9 +426,9 @@ class LockTest {
 
     if (options_.rows && !options_.rows->empty() && done.table) print_steps(*done.table);
     const std::string overview =
-        done.result.is_replay ? "" : render_overview(done, options_.is_verbose);
-    print((printed_ids_.empty() ? "" : "\n") + overview +
-          unused_accepts(subject_, options_.search.filter, done));
+        done.result.is_replay ? "" : render_overview(done, options_.is_verbose, text_columns());
+    print((printed_ids_.empty() ? "" : "\n") + overview);
+    print_unused_accepts(subject_, options_.search.filter, done);
     print_unprinted(done.findings);
   }
 
@@ -455,32 +460,32 @@ std::string environment_text(const model::Scenario& scenario) {
 // Says what the search will do, and warns about settings that are wrong or make it slow.
 void print_search_plan(const TestOptions& options, const plan::Subject& subject) {
   if (&subject != &options.subjects.front()) print("\n");
-  print_escaped_line(
+  print_sentence(
       fmt::format("Testing {}{}{}", subject.scenario.file,
                   subject.workload && !subject.scenario.application ? " with its own clients" : "",
                   environment_text(subject.scenario)));
   if (subject.scenario.lock.driver() != nullptr) {
     for (const std::string& sentence : plan::find_contradictions(subject.scenario)) {
-      print_escaped_line(sentence);
+      print_sentence(sentence);
     }
   }
   if (plan::omits_weaknesses(subject, options.search.filter) && options.finding.empty()) {
-    print(
+    print_sentence(
         "Searching for bugs. --strict adds the pauses and outages that can only show a "
-        "weakness.\n");
+        "weakness.");
   }
   if (!subject.ignored.empty()) {
-    print("The search replaces the file's " + report::listed(subject.ignored) + ".\n");
+    print_sentence("The search replaces the file's " + report::listed(subject.ignored) + ".");
   }
 
   const LockOptions& lock = subject.scenario.lock.options;
   const bool may_poll = !subject.sleeping_waiters &&
                         worlds::claims_of(subject.scenario).waiting != history::Waiting::once;
   if (const auto retries = lock.ttl / lock.retry; may_poll && retries > 1'000) {
-    print(fmt::format(
+    print_sentence(fmt::format(
         "If the lock polls, runs are slow, because a waiter retries {} times per TTL. Lower "
         "lock.ttl or raise lock.retry with --set. A driver that makes one attempt is not slowed, "
-        "and can declare its wait as \"once\".\n",
+        "and can declare its wait as \"once\".",
         retries));
   }
 }
@@ -508,6 +513,19 @@ void prepare_output(const TestOptions& options) {
   }
 }
 
+// Returns what the tables of a passed test were held to, such as "requirements met; ". Names only
+// what was checked in full, for every file that has such a limit.
+std::string met_limits_text(const std::vector<suite::TestResult>& all) {
+  bool has_requirement = false, has_baseline = false;
+  for (const suite::TestResult& one : all) {
+    if (!one.table || one.table->is_filtered) return "";
+    has_requirement |= one.has_requirement;
+    has_baseline |= one.table->differences && !one.updates_baseline;
+  }
+  return std::string(has_requirement ? "requirements met; " : "") +
+         (has_baseline ? "no regression; " : "");
+}
+
 // Prints the last line, which starts with "passed" or "failed".
 void print_verdict(const TestOptions& options, const std::vector<suite::TestResult>& all,
                    bool has_environment_failure) {
@@ -527,14 +545,15 @@ void print_verdict(const TestOptions& options, const std::vector<suite::TestResu
   if (has_environment_failure) failures.emplace_back("see the error above");
 
   if (!failures.empty()) {
-    print(fmt::format("failed: {}\n", fmt::join(failures, "; ")));
+    print_sentence(fmt::format("failed: {}", fmt::join(failures, "; ")));
   } else if (!options.finding.empty()) {
     print("passed: the finding no longer reproduces\n");
   } else if (options.rows) {
-    print("passed: no row missed a limit; the search for bugs was skipped\n");
+    print_sentence("passed: no row missed a limit; the search for bugs was skipped");
   } else {
-    print(fmt::format("passed: no {}bug found in {}\n", has_accepted_bug ? "new " : "",
-                      all.size() == 1 ? all[0].file : report::counted(all.size(), "file")));
+    print_sentence(fmt::format(
+        "passed: {}no {}bug found in {}", met_limits_text(all), has_accepted_bug ? "new " : "",
+        all.size() == 1 ? all[0].file : report::counted(all.size(), "file")));
   }
 }
 
@@ -570,7 +589,7 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
     if (done.back().was_interrupted) break;
   }
 
-  print(render_tables(done) + (options.finding.empty() ? "\n" : ""));
+  print(render_tables(done, terminal_columns()) + (options.finding.empty() ? "\n" : ""));
 
   bool has_environment_failure = std::ranges::any_of(tests, &LockTest::has_environment_failure);
   for (std::size_t i = 0; options.updates_baseline && i < done.size(); ++i) {

@@ -106,7 +106,7 @@ def attack(program, scenario, harm, fix, draw):
         variants.append(prolonged(variants[0]))
     for variant in variants:
         result = run(program, variant, seed, "--seeds=30")
-        runs = next(one["violated"] for one in result["invariants"] if one["invariant"] == harm)
+        runs = next(one["violated"] for one in result["checks"] if one["check"] == harm)
         yield variant, f"with {fix['name']}, {runs} runs from {seed} on violate {harm}" if runs else ""
 
     late = healed(fixed, until)
@@ -119,7 +119,7 @@ def audit(program, file, seed=1):
     for witness in run(program, scenario, "--seeds=5", "--explain")["violations"]:
         for fix in witness.get("fixes", []):
             if fix["outcome"] == "prevents it":
-                yield from attack(program, scenario, witness["explanation"]["invariant"], fix, draw)
+                yield from attack(program, scenario, witness["explanation"]["check"], fix, draw)
 
 
 if __name__ == "__main__":

@@ -64,7 +64,7 @@ def audit(program, file, seed=1):
     before = run(program, base, seeds)
 
     # A fault can be mistaken for the reason only if it precedes the harm.
-    steps = [step["at_ns"] / 1e9 for witness in before["violations"] for step in witness["explanation"]["causes"]]
+    steps = [step["at_ns"] / 1e9 for witness in before["violations"] for step in witness["explanation"]["steps"]]
     end = min(max(steps, default=2), until / 2) + 0.001
     faults = irrelevant_faults(master, first_key(base), has_spare, end)
     draw.shuffle(faults)

@@ -79,7 +79,7 @@ def test_options_of_test(options, error):
     ("lock.ttl=2s,3s --budget=3runs", "--budget 3runs: expected 4 to"),
     ("lock.ttl=2s --budget=1s --seeds=2", "--seeds"),
     ("lock.ttl=2s --budget=1s --shard=1/2", "--shard"),
-    ("lock.ttl=2s --invariant=laek", "no such property"),
+    ("lock.ttl=2s --property=laek", "no such property"),
     ("lock.ttl=2s --set=lock.ttl=3s", "both --set and --vary"),
     ("lock.ttl=2s --set=seeds=5", "use --seeds"),
     ('lock.ttl=2s --set=faults.0.every={"samples":["0s"]}', "is always zero"),

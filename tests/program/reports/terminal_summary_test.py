@@ -3,7 +3,9 @@
 import contextlib
 import os
 import re
+import subprocess
 
+import pytest
 from harness.files import copy_scenario
 from harness.process import finish, streams
 from harness.program import assert_golden, read_json, start, write
@@ -41,16 +43,34 @@ def test_explanation_names_the_unexpected_violation():
     assert "NOT MET" in out and "unexpected violation: mutual-exclusion" in out
 
 
-def test_explanation_is_wrapped_to_the_width_of_the_terminal():
+def screen_lines(command, columns, status=0):
+    """Returns what a command prints on a terminal of this width."""
+    os.environ.update(COLUMNS=str(columns), NO_COLOR="1")
+    screen, terminal = os.openpty()
+    lines = []
+    with start(*command.split(), stdout=terminal, stderr=subprocess.DEVNULL) as run:
+        os.close(terminal)
+        with open(screen) as shown, contextlib.suppress(OSError):  # A closed terminal reads as an error.
+            lines.extend(shown)
+        finish(run, status)
+    return [line.rstrip() for line in lines]
+
+
+@pytest.mark.parametrize("columns", [60, 80])
+@pytest.mark.parametrize("command", ["run unmet.json stock-oversold --seeds=1 --explain", "test lock.json"])
+def test_only_text_to_paste_is_wider_than_the_terminal(command, columns):
+    write_unmet_scenario()
+    write("lock.json", {"servers": {"n1": {}}, "lock": {"protocol": "get-then-del", "ttl": "2s"}, "survives": {"pause": "3s"}})
+    lines = screen_lines(command, columns, status=1)
+    assert not [line for line in lines if len(line) > columns and not re.match(r" *(replay|report|page|id|tested fix)\b", line)]
+
+
+def test_result_starts_with_the_harm_that_the_file_checks():
+    assert "an oversold item, a lost update, two holders and a stale write, as expected" in summary("stock-oversold", 0)
+
+
+def test_explanation_uses_a_wide_terminal():
     def line_count(columns):
-        os.environ["COLUMNS"] = str(columns)
-        screen, terminal = os.openpty()
-        lines = []
-        with start("run", "gc-pause", "--seeds=1", "--explain", stdout=terminal) as run:
-            os.close(terminal)
-            with open(screen) as shown, contextlib.suppress(OSError):  # A closed terminal reads as an error.
-                lines.extend(shown)
-            finish(run, 0)
-        return len(lines)
+        return len(screen_lines("run gc-pause --seeds=1 --explain", columns))
 
     assert line_count(70) > line_count(200) > 0

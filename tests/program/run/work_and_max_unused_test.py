@@ -34,16 +34,16 @@ def test_longer_time_fails_and_its_run_can_be_replayed():
     write("a.json", LOCK | HOLDER_DIES | {"max_unused": "1s"})
     result = holdfast("run a.json", status=1)
     replayed = holdfast(re.search("replay: holdfast (.*)", result.output)[1], status=1)
-    assert re.search(TOO_LONG, result.output)[0] in replayed.output
+    assert re.search(TOO_LONG, result.text)[0] in replayed.text
     holdfast("run a.json --set max_unused=1ttl")
 
 
 def test_shards_name_the_same_run():
     write("a.json", LOCK | HOLDER_DIES | {"max_unused": "1s"})
-    whole = re.search(TOO_LONG, holdfast("run a.json", status=1).output)[0]
+    whole = re.search(TOO_LONG, holdfast("run a.json", status=1).text)[0]
     for shard in ("1/2", "2/2"):
         holdfast("run a.json --shard", shard)
-    assert whole in holdfast("merge reports-out", status=1).output
+    assert whole in holdfast("merge reports-out", status=1).text
 
 
 def test_limit_of_the_lock_file_is_not_inherited():

@@ -48,10 +48,10 @@ TEST(Json, HoldsTheWholeReport) {
   const auto& scenario = json.at("scenarios").at(0);
   EXPECT_EQ(scenario.at("name"), "two-holders");
   EXPECT_EQ(scenario.at("runs"), 1'000);
-  EXPECT_EQ(scenario.at("invariants").at(0).at("violated"), 1'000);
+  EXPECT_EQ(scenario.at("checks").at(0).at("violated"), 1'000);
   const auto& run = scenario.at("violations").at(0);
   EXPECT_EQ(run.at("fingerprint"), "123456789abcdef0");
-  EXPECT_EQ(run.at("explanation").at("invariant"), "mutual-exclusion");
+  EXPECT_EQ(run.at("explanation").at("check"), "mutual-exclusion");
   EXPECT_EQ(run.at("check_result").at("findings").at("mutual-exclusion").at("state"), "violated");
   const auto& finding =
       run.at("check_result").at("findings").at("mutual-exclusion").at("witnesses").at(0);
@@ -95,7 +95,7 @@ TEST(Violations, AreCountedWithASeedOfEachInJUnitAndJson) {
   const std::string xml = render_junit(report);
   EXPECT_NE(xml.find("mutual-exclusion: violated in 1,000 runs (seed 3)"), std::string::npos);
   const auto json = nlohmann::json::parse(render_json(report)).at("scenarios").at(0);
-  EXPECT_EQ(json.at("invariants").at(0).at("first_violated_seed"), 3);
+  EXPECT_EQ(json.at("checks").at(0).at("first_violated_seed"), 3);
 }
 
 TEST(Formats, IncludeOtherFaults) {

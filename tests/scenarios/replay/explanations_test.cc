@@ -87,7 +87,7 @@ TEST_F(Explanations, ReleaseThatDeletesNothingIsNotAnExpiry) {
   explain("explanations/serialized-owner", {});
   EXPECT_TRUE(says("A: release job -> failed"));
   EXPECT_FALSE(says("deleted"));
-  EXPECT_FALSE(says("already_expired"));
+  EXPECT_FALSE(says("already expired"));
   EXPECT_FALSE(says("twice"));
 }
 

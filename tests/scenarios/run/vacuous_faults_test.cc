@@ -216,7 +216,7 @@ TEST(VacuousFaults, UnreachedFailpointReportsWhyTheAcquireFailed) {
   const check::CheckResult& check_result = run.run(1);
   const auto tally = run::tally_run(scenario, run.history(), check_result);
   EXPECT_TRUE(tally.vacuous_reason.ends_with(
-      "first acquire) did not fire; A never got the lock k: no_replica_ack"))
+      "first acquire) did not fire; A never got the lock k: too few replicas acknowledged"))
       << tally.vacuous_reason;
 }
 

@@ -100,7 +100,7 @@ std::string render_search_page(const std::vector<TestResult>& results) {
                             {"sites", {}},   {"verdicts", {}}, {"tables", {}}};
   for (const TestResult& one : results) {
     if (!is_single) fields["coverage"] += "\n" + one.name + ": " + one.headline() + "\n";
-    fields["coverage"] += render_coverage(one.result);
+    fields["coverage"] += render_coverage(one.result, kTextColumns);
     fields["sites"] += site_table(one);
     fields["verdicts"] += verdict_lines(one, is_single);
     if (one.table)

@@ -22,21 +22,19 @@ namespace {
 using report::counted;
 using report::FixOutcome;
 
-constexpr std::size_t kWidth = 100, kIndent = 15;
+// Wraps text to one width. Both functions return whole lines, or "" if the text is empty.
+struct TextLayout {
+  std::size_t columns;
 
-std::string paragraph(const std::string& text) {
-  return fmt::format("{}\n", fmt::join(report::wrap(text, kWidth), "\n"));
-}
-
-// Returns `text` wrapped in a column beside `label`, or "" if it is empty.
-std::string row(std::string_view label, const std::string& text, std::size_t columns = kWidth) {
-  std::string lines;
-  if (text.empty()) return lines;
-  for (const std::string& line : report::wrap(text, columns - kIndent)) {
-    lines += fmt::format("  {:<{}}{}\n", std::exchange(label, ""), kIndent - 2, line);
+  std::string paragraph(const std::string& text) const {
+    return report::wrap_after("", text, columns);
   }
-  return lines;
-}
+  std::string row(std::string_view label, const std::string& text) const {
+    return report::wrap_after(fmt::format("  {:<13}", label), text, columns);
+  }
+};
+
+constexpr TextLayout kVerbatim{report::kUnwrapped};
 
 // The names of the sites, commands and faults of the planned trials that ran, without duplicates.
 struct Tried {
@@ -61,49 +59,54 @@ struct Tried {
 };
 
 // Returns the rows about what the search could not check, or only with a tolerance.
-std::string render_caveats(const SearchResult& result) {
-  std::string text = row("no fault", report::escape_terminal(result.exercise));
+std::string render_caveats(const SearchResult& result, TextLayout layout) {
+  std::string text = layout.row("no fault", report::escape_terminal(result.exercise));
   if (!result.checked.contains("key-left-behind") && !result.key_gap.empty()) {
-    text += row("keys", "not checked: " + result.key_gap);
+    text += layout.row("keys", "not checked: " + result.key_gap);
   }
   if (result.checked.contains("mutual-exclusion") && result.checked.size() > 1 &&
       !result.checked.contains("progress")) {
-    text += row(
+    text += layout.row(
         "stuck lock",
         "not checked, because the file's latency or replication lag can make any request time out");
   }
   if (const auto check = result.checked.find("final-check");
       check != result.checked.end() && check->second < result.totals.runs) {
-    text += row("check", "gave no result in " + counted(result.totals.runs - check->second, "run"));
+    text += layout.row("check",
+                       "gave no result in " + counted(result.totals.runs - check->second, "run"));
   }
   if (result.totals.ttl_margin > 0) {
-    text += row("TTL", run::ttl_margin_text(result.totals.ttl_margin));
+    text += layout.row("TTL", run::ttl_margin_text(result.totals.ttl_margin));
   }
-  for (const std::string& warning : result.totals.version_warnings) text += row("warning", warning);
+  for (const std::string& warning : result.totals.version_warnings)
+    text += layout.row("warning", warning);
 
   if (result.unfinished == 0) return text;
-  return text + row("unfinished", counted(result.unfinished, "run") + " (invalid or too long)");
+  return text +
+         layout.row("unfinished", counted(result.unfinished, "run") + " (invalid or too long)");
 }
 
 // Returns the rows that say how to reproduce a finding and how to accept it.
-std::string replay_rows(const ExplainedExample& example) {
-  std::string text = row("needs", needs_text(example));
-  for (const std::string& id : example.ids()) text += row("id", id, SIZE_MAX);
-  text += row("real Redis", example.live) + row("accepted", example.accepted);
-  // The command is not wrapped, so that it can be pasted.
-  return text + row("replay", example.run.reproduce, SIZE_MAX);
+std::string replay_rows(const ExplainedExample& example, TextLayout layout) {
+  std::string text = layout.row("needs", needs_text(example));
+  for (const std::string& id : example.ids()) text += kVerbatim.row("id", id);
+  text += layout.row("real Redis", example.live) + layout.row("accepted", example.accepted);
+  return text + kVerbatim.row("replay", example.run.reproduce);
 }
 
 // Lists what each piece of evidence gave on real Redis. Returns "" if none was tried there.
-std::string render_live_results(const Table& table, const std::string& of_file) {
+std::string render_live_results(const Table& table, const std::string& of_file, TextLayout layout) {
   std::string text;
   for (const TableRow& one : table.rows) {
     for (const CellEvidence& evidence : one.evidence) {
       if (evidence.live.empty()) continue;
-      text += fmt::format("  {:<25}{}\n", evidence.name, report::escape_terminal(evidence.live));
+      text +=
+          report::wrap_after(fmt::format("  {:<25}", evidence.name), evidence.live, layout.columns);
     }
   }
-  return text.empty() ? "" : "\n" + paragraph("The evidence" + of_file + " on real Redis:") + text;
+  return text.empty()
+             ? ""
+             : "\n" + layout.paragraph("The evidence" + of_file + " on real Redis:") + text;
 }
 
 // Returns true for a weakness that most correct locks have. Of 17 published libraries, 14 had the
@@ -113,11 +116,12 @@ bool is_common(const check::Finding& weakness) {
 }
 
 // States in one sentence what the search covered, and adds the caveats.
-std::string brief_coverage(const SearchResult& result) {
+std::string brief_coverage(const SearchResult& result, TextLayout layout) {
   const std::size_t sites = Tried(result).sites.size();
   std::string text = "Covered " + counted(result.totals.runs, "run");
   if (sites > 0) text += ", with faults at " + counted(sites, "command");
-  return text + ". This is not a proof of safety.\n" + render_caveats(result);
+  return layout.paragraph(text + ". This is not a proof of safety.") +
+         render_caveats(result, layout);
 }
 
 }  // namespace
@@ -162,18 +166,20 @@ std::string heading(const ExplainedExample& example) {
          (finding.is_bug() || check::info(finding.check).is_felt ? " causes " + example.harm : "");
 }
 
-std::string render_overview(const TestResult& search, bool is_verbose) {
-  std::string text = is_verbose ? render_coverage(search.result) : brief_coverage(search.result);
+std::string render_overview(const TestResult& search, bool is_verbose, std::size_t columns) {
+  const TextLayout layout{columns};
+  std::string text =
+      is_verbose ? render_coverage(search.result, columns) : brief_coverage(search.result, layout);
 
   if (search.lacks_watchdog) {
-    text +=
+    text += layout.paragraph(
         "Tested without a watchdog. If the lock renews itself, set \"watchdog\": true in its "
-        "file.\n";
+        "file.");
   }
 
   if (!search.unchecked.empty() && search.has_passed()) {
     text += "Not checked:\n";
-    for (const search::Unchecked& one : search.unchecked) text += row(one.what, one.advice);
+    for (const search::Unchecked& one : search.unchecked) text += layout.row(one.what, one.advice);
   }
 
   std::vector<std::string> limits;
@@ -181,125 +187,135 @@ std::string render_overview(const TestResult& search, bool is_verbose) {
     const check::Finding& finding = example.finding;
     if (example.fails || is_verbose) continue;
     if (!example.accepted.empty()) {
-      text += paragraph(fmt::format("Accepted {}: {}", finding.id(), example.accepted));
+      text += layout.paragraph(fmt::format("Accepted {}: {}", finding.id(), example.accepted));
     } else if (finding.is_limit()) {
       limits.emplace_back(finding.entry().harm);
     } else if (finding.cause >= check::Cause::breaks_after && example.is_explained) {
-      text += paragraph(fmt::format("Weakness {}: {}. It needs: {}.", finding.title(),
-                                    example.run.explanation.summary.headline, needs_text(example)));
+      text += layout.paragraph(fmt::format("Weakness {}: {}. It needs: {}.", finding.title(),
+                                           example.run.explanation.summary.headline,
+                                           needs_text(example)));
     } else if (!is_common(finding)) {
       const bool has_details = finding.check == check::Check::lock_misuse;
-      text += paragraph(
+      text += layout.paragraph(
           fmt::format("{} {}: {}", report::capitalized(name(finding.label())), finding.title(),
                       has_details ? example.labelled().reason : std::string(finding.reason())));
       for (const auto& [part, line] : report::location_rows(example.run.location)) {
-        if (part != "stack" && part != "run" && !part.empty()) text += row(part, line);
+        if (part != "stack" && part != "run" && !part.empty()) text += layout.row(part, line);
       }
-      text += row("remedy", example.labelled().remedy);
+      text += layout.row("remedy", example.labelled().remedy);
     }
   }
   limits.erase(std::ranges::unique(limits).begin(), limits.end());
   if (!limits.empty()) {
     // A row of the table can still be safe: such a run may have had two faults, or one holder.
-    text += paragraph("Some runs met a design limit, as they would with a correct lock: " +
-                      report::listed(limits) + ".");
+    text += layout.paragraph("Some runs met a design limit, as they would with a correct lock: " +
+                             report::listed(limits) + ".");
   }
   if (search.result.skips_faults) {
-    text +=
+    text += layout.paragraph(
         "A bug needs no fault, so further faults were not tried. Fix or accept it to get the "
-        "table.\n";
+        "table.");
   } else if (search.result.stopped_at_bug) {
     text += "Stopped at the first bug, because of --fail-fast.\n";
   }
   if (!std::ranges::all_of(search.findings, &ExplainedExample::complete)) {
-    text += "The search ended before every finding was fully analysed.\n";
+    text += layout.paragraph("The search ended before every finding was fully analysed.");
   }
   return text;
 }
 
-std::string render_finding(const ExplainedExample& example) {
+std::string render_finding(const ExplainedExample& example, std::size_t columns) {
+  const TextLayout layout{columns};
   constexpr std::array kTitles{"BUG", "WEAKNESS", "DESIGN LIMIT"};
   const check::LabelledCause cause = example.labelled();
   std::string text =
-      fmt::format("\n{}: {}\n", kTitles[static_cast<std::size_t>(cause.label)], heading(example));
-  text += row("result", example.run.explanation.summary.headline) + row("reason", cause.reason);
+      "\n" + layout.paragraph(fmt::format("{}: {}", kTitles[static_cast<std::size_t>(cause.label)],
+                                          heading(example)));
+  text += layout.row("result", example.run.explanation.summary.headline) +
+          layout.row("reason", cause.reason);
   std::vector<std::string> others(example.symptoms.size());
   std::ranges::transform(example.symptoms, others.begin(), &check::Finding::title);
   std::erase(others, example.finding.title());
   others.erase(std::ranges::unique(others).begin(), others.end());
   if (!others.empty()) {
-    text += row(
+    text += layout.row(
         "", "Runs that first go wrong in the same way also show " + report::listed(others) + ".");
   }
   if (example.finding.is(check::Cause::none) && example.is_explained && example.finding.is_bug() &&
       example.finding.check != check::Check::library_crash) {
-    text += row("", "No cause is proven. Compare the run with the lock's code.");
+    text += layout.row("", "No cause is proven. Compare the run with the lock's code.");
   }
 
   for (const auto& [part, line] : report::location_rows(example.run.location)) {
-    text += row(part, line, part.empty() ? SIZE_MAX : kWidth);  // Source code is not wrapped.
+    text += (part.empty() ? kVerbatim : layout).row(part, line);  // Source code is not wrapped.
   }
   const report::Explanation& why = example.run.explanation;
   if (!example.finding.is_limit() && !why.transcript.rows.empty()) {
     text += "  run\n";
-    for (const std::string& line : report::transcript_lines(why.transcript, kWidth - 4)) {
+    for (const std::string& line : report::transcript_lines(why.transcript, columns - 4)) {
       text += "    " + line + "\n";
     }
   }
-  text += row("script", why.command.script);
+  text += layout.row("script", why.command.script);
 
-  return text + replay_rows(example) + row("remedy", cause.remedy) + row("", fixes_text(example)) +
-         row("setting", example.if_intended);
+  return text + replay_rows(example, layout) + layout.row("remedy", cause.remedy) +
+         layout.row("", fixes_text(example)) + layout.row("setting", example.if_intended);
 }
 
-std::string render_worse_finding(const ExplainedExample& example) {
-  return "\nThe same mistake, with a further id: " + heading(example) + "\n" +
-         row("result", example.run.explanation.summary.headline) + replay_rows(example);
+std::string render_worse_finding(const ExplainedExample& example, std::size_t columns) {
+  const TextLayout layout{columns};
+  return "\n" + layout.paragraph("The same mistake, with a further id: " + heading(example)) +
+         layout.row("result", example.run.explanation.summary.headline) +
+         replay_rows(example, layout);
 }
 
-std::string render_tables(const std::vector<TestResult>& results) {
-  std::string text = tables_for_terminal(results);
+std::string render_tables(const std::vector<TestResult>& results, std::size_t columns) {
+  const TextLayout layout{std::min(columns, kTextColumns)};
+  std::string text = tables_for_terminal(results, columns);
   for (const TestResult& one : results) {
     if (!one.table) continue;
     const std::string of_file = results.size() > 1 ? " in " + one.file : "";
-    text += render_live_results(*one.table, of_file);
+    text += render_live_results(*one.table, of_file, layout);
 
     for (const TableRow& failing : one.table->rows) {
       if (!one.fails(failing)) continue;
       text += "\n" + report::escape_terminal(failure_heading(failing) + of_file) + "\n";
       for (const Detail& detail : failure_details(one, failing)) {
-        text += row(detail.label, detail.text, detail.is_command ? SIZE_MAX : kWidth);
+        text += (detail.is_command ? kVerbatim : layout).row(detail.label, detail.text);
       }
     }
 
-    std::string notes = report::escape_terminal(changed_settings_text(*one.table));
-    if (!notes.empty()) notes += "\n";
-    for (const std::string& note : table_notes(one)) notes += paragraph(note);
-    if (!notes.empty()) text += "\n" + (of_file.empty() ? "" : paragraph(one.file + ":")) + notes;
+    std::string notes = layout.paragraph(changed_settings_text(*one.table));
+    for (const std::string& note : table_notes(one)) notes += layout.paragraph(note);
+    if (!notes.empty())
+      text += "\n" + (of_file.empty() ? "" : layout.paragraph(one.file + ":")) + notes;
   }
   return text;
 }
 
-std::string render_coverage(const SearchResult& result) {
+std::string render_coverage(const SearchResult& result, std::size_t columns) {
+  const TextLayout layout{columns};
   const std::string work = result.totals.jobs > 0
                                ? counted(result.totals.jobs, "job")
                                : fmt::format("{}, {} of them while another client wanted the lock",
                                              counted(result.totals.grants, "acquisition"),
                                              report::grouped(result.totals.contended_grants));
-  std::string text = fmt::format("Covered {} with {}. This is coverage, not a proof of safety:\n",
-                                 counted(result.totals.runs, "run"), work);
+  std::string text =
+      layout.paragraph(fmt::format("Covered {} with {}. This is coverage, not a proof of safety:",
+                                   counted(result.totals.runs, "run"), work));
 
   const Tried tried(result);
-  text += row("fault places", counted(tried.sites.size(), "use") + tried.commands_text());
-  text += row("faults there", fmt::format("{}", fmt::join(tried.faults, ", ")));
-  text += row("other runs", fmt::format("{}", fmt::join(tried.others, ", ")));
+  text += layout.row("fault places", counted(tried.sites.size(), "use") + tried.commands_text());
+  text += layout.row("faults there", fmt::format("{}", fmt::join(tried.faults, ", ")));
+  text += layout.row("other runs", fmt::format("{}", fmt::join(tried.others, ", ")));
 
   const auto kinds = std::views::keys(result.faults);
   const std::uint64_t planned = result.planned.size() - result.count(PlannedRun::State::not_run);
+  text += layout.row("random runs", result.totals.runs > planned
+                                        ? report::grouped(result.totals.runs - planned)
+                                        : "none");
   text +=
-      row("random runs",
-          result.totals.runs > planned ? report::grouped(result.totals.runs - planned) : "none");
-  text += row("all faults", kinds.empty() ? "none" : fmt::format("{}", fmt::join(kinds, ", ")));
+      layout.row("all faults", kinds.empty() ? "none" : fmt::format("{}", fmt::join(kinds, ", ")));
 
   // Name the checks that the user could expect, but that no run checked.
   std::vector<std::string> missed;
@@ -310,10 +326,10 @@ std::string render_coverage(const SearchResult& result) {
       missed.emplace_back(check.name);
     }
   }
-  text +=
-      row("checks", fmt::format("{} checked{}{}", result.checked.size(),
-                                missed.empty() ? "" : "; not checked: ", fmt::join(missed, ", ")));
-  return text + render_caveats(result);
+  text += layout.row("checks",
+                     fmt::format("{} checked{}{}", result.checked.size(),
+                                 missed.empty() ? "" : "; not checked: ", fmt::join(missed, ", ")));
+  return text + render_caveats(result, layout);
 }
 
 }  // namespace holdfast::suite

@@ -69,6 +69,15 @@ Lines side_by_side(const std::vector<const TestResult*>& searches) {
   return lines;
 }
 
+// Moves the cells of a line that pass the right edge to the end of a second line.
+std::string fitted(const std::string& line, std::size_t columns) {
+  if (report::width(line) <= columns) return line;
+  const std::size_t gap = line.rfind("  ", columns);
+  const std::string kept = line.substr(0, line.find_last_not_of(' ', gap) + 1);
+  const std::string moved = line.substr(line.find_first_not_of(' ', gap));
+  return fmt::format("{}{}{:>{}}", kept, kept.empty() ? "" : "\n", moved, columns);
+}
+
 }  // namespace
 
 std::string seconds_text(Duration figure) {
@@ -155,15 +164,14 @@ std::string tried_sizes_text(const Table& table) {
   return sizes.empty() ? "" : fmt::format(R"("yes" was tried with {}.)", report::listed(sizes));
 }
 
-std::string tables_for_terminal(const std::vector<TestResult>& results) {
-  constexpr std::size_t kWidestLine = 120;
+std::string tables_for_terminal(const std::vector<TestResult>& results, std::size_t columns) {
   std::vector<std::vector<const TestResult*>> blocks;
   for (const TestResult& one : results) {
     if (!one.table) continue;
     const auto has_room = [&](std::vector<const TestResult*> block) {
       block.push_back(&one);
       return block.front()->table->job.length == one.table->job.length &&
-             report::width(side_by_side(block).front()) <= kWidestLine;
+             report::width(side_by_side(block).front()) <= columns;
     };
     if (blocks.empty() || !has_room(blocks.back())) blocks.emplace_back();
     blocks.back().push_back(&one);
@@ -173,7 +181,7 @@ std::string tables_for_terminal(const std::vector<TestResult>& results) {
   for (const auto& block : blocks) {
     text += "\n";
     for (const std::string& line : side_by_side(block)) {
-      text += line.substr(0, line.find_last_not_of(' ') + 1) + "\n";
+      text += fitted(line.substr(0, line.find_last_not_of(' ') + 1), columns) + "\n";
     }
   }
   return text;

@@ -23,8 +23,8 @@ std::string figures_text(const std::optional<Figures>& figures);
 std::string tried_sizes_text(const Table& table);
 
 // Both return "" if no search has a table. In a terminal, tables with the same job stand side by
-// side.
-std::string tables_for_terminal(const std::vector<TestResult>& results);
+// side if they fit into `columns`.
+std::string tables_for_terminal(const std::vector<TestResult>& results, std::size_t columns);
 std::string tables_as_markdown(const std::vector<TestResult>& results);
 
 }  // namespace holdfast::suite
