@@ -52,7 +52,9 @@ FURTHER_BUGS = {
     "setnx-expire": ["bug extended-by-non-owner"],  # A late EXPIRE finds the next holder's key.
     "get-then-expire": ["bug false-renewal"],  # It extends the key of another caller in its process.
     "bug-js-double-count": ["bug key-left-behind"],  # An acquire that counted twice fails in the end.
-    "bug-py-orphan-renewed": ["bug library-crash"],  # The thread of its acquire catches no error.
+    # The thread of its acquire catches no error. If the waiter shares the process of the orphaned
+    # watchdog, the lock is just as stuck, but the run does not show whose renewals those are.
+    "bug-py-orphan-renewed": ["bug library-crash", "bug progress"],
     # The plain SET succeeds after another client has acquired, so the holder is never told of that.
     "bug-js-renew-by-set": ["bug loss-notification"],
 }
