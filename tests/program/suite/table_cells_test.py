@@ -24,6 +24,12 @@ def test_fixed_lease_tolerates_its_ttl_minus_the_job():
     assert_tolerates(with_lock(FIXED_LEASE, driver="redis-py", ttl="10s"), "pause", 5)
 
 
+def test_crash_blocks_for_longer_if_the_waiter_has_already_backed_off():
+    # A waiter tries after 1.5, 3.1, 6.3 and 12.7 s. The key of a crash at 1.5 s expires at 7.5 s.
+    lock = {"driver": str(LOCKS / "polling_lock.py"), "options": {"waiter": "backs-off"}, "ttl": "6s", "retry": "100ms"}
+    assert measure({"servers": {"n1": {}}, "lock": lock, "work": "1s"}, "client crash")["unused"] > 11
+
+
 def test_watchdog_tolerates_its_ttl_minus_the_renewal_interval():
     for ttl in 1, 10:
         assert_tolerates(with_lock(FIXED_LEASE, watchdog=True, ttl=f"{ttl}s"), "pause", ttl * 2 / 3)

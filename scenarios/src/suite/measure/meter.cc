@@ -414,6 +414,7 @@ class RowMeter {
       experiment.earlier_jobs = 1;
       experiment.idle = 2 * stage_.round_trip;  // The fault begins after the first.
     }
+    if (row_ == Row::client_crash && phase == kGranted) try_crash_after_long_wait(experiment);
     if (row_ == Row::server_clock) try_rejected_release(experiment);
     if (needs_promotion(row_)) {
       if (phase == kBeforeAcquire && row_ == Row::failover) try_lost_counter(experiment);
@@ -461,6 +462,19 @@ class RowMeter {
       if (row_ != Row::outage) break;
     }
     return sizes;
+  }
+
+  // A waiter that backs off sleeps longer the longer it has waited, and can oversleep an expiry.
+  // So two rivals wait through A's job, and the first crashes as soon as it has the lock. Further
+  // seeds are for the case that the other wins.
+  void try_crash_after_long_wait(Experiment experiment) {
+    experiment.job = std::min(job_, ttl_ / 2);
+    experiment.onset = {kWhileWaiting, plan::at_hit("B", Failpoint::acquired, 1)};
+    experiment.rivals.assign(2, stage_.waiting_rival(experiment.job));
+    experiment.rivals.back().arrival += stage_.lead;
+    for (; experiment.seed <= kSeedsOfRace; ++experiment.seed) {
+      if (Duration(run(experiment)->seen.measured.unused) > ttl_ / 2) return;
+    }
   }
 
   // After its clock has jumped, a master takes its replicas to be lagging, for a part of the next
