@@ -158,6 +158,7 @@ class RealProgram(unittest.TestCase):
         self.assertFalse(self.program.search_past_other_bugs(file, lambda bug: True).is_complete)
         self.assertTrue(self.program.search_past_other_bugs(file, lambda bug: False).is_complete)
 
+    @pytest.mark.long
     def test_written_baseline_judges_as_the_one_that_holdfast_records(self):
         def lock_file(name, fencing):
             file = self.folder / f"{name}.json"

@@ -178,7 +178,7 @@ void note_compiling(const std::string& driver) {
 void note_slow_start(const std::string& driver, std::optional<Duration> took) {
   static util::Memo<std::string, bool> noted;
   noted.get((took ? "started " : "starting ") + driver, [&] {
-    print_note(took ? fmt::format("{} took {:.1f} s to start. Each job of a test starts it again.",
+    print_note(took ? fmt::format("{} took {:.1f} s to start. Each of --jobs starts it again.",
                                   driver, std::chrono::duration<double>(*took).count())
                     : "Starting " + driver + "...");
     return true;

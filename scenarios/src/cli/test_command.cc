@@ -78,6 +78,10 @@ void print_steps(const suite::Table& table) {
         print_sentence("Faults: " + suite::faults_text(run.history.fault_text));
         print_escaped_line("Timeline: " + run.reproduce);
       } else {
+        if (row.survives && !row.misses_requirement() && row.measured.bugs.empty()) {
+          print_sentence(
+              "The row meets its requirement. This run shows harm that the file allows:");
+        }
         steps.violations.push_back(run);
         print_violations(steps);
       }
@@ -514,13 +518,14 @@ void prepare_output(const TestOptions& options) {
 }
 
 // Returns what the tables of a passed test were held to, such as "requirements met; ". Names only
-// what was checked in full, for every file that has such a limit.
+// what was checked in full.
 std::string met_limits_text(const std::vector<suite::TestResult>& all) {
-  bool has_requirement = false, has_baseline = false;
+  bool has_requirement = false, has_baseline = true;
   for (const suite::TestResult& one : all) {
     if (!one.table || one.table->is_filtered) return "";
+    if (std::ranges::any_of(one.table->rows, &suite::TableRow::is_partial)) return "";
     has_requirement |= one.has_requirement;
-    has_baseline |= one.table->differences && !one.updates_baseline;
+    has_baseline &= one.table->differences && !one.updates_baseline;
   }
   return std::string(has_requirement ? "requirements met; " : "") +
          (has_baseline ? "no regression; " : "");

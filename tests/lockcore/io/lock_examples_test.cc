@@ -321,7 +321,8 @@ Task<void> one_lock(Env& env, Observer& observer, LockOptions options, std::func
 
 Task<void> several_locks(LockClient& client, LockOptions options, std::function<void()> work) {
   // [lockcore/include/holdfast/acquire_all.h]
-  std::vector<std::string> keys = {"stock/7", "stock/3"};  // Named for GCC 12; see lock_client.h.
+  // GCC 12 needs a named variable here; see lock_client.h.
+  std::vector<std::string> keys = {"stock/7", "stock/3"};
   AcquireAllResult result = co_await acquire_all(client, keys, options, std::stop_token());
   if (!result.leases) co_return;  // result.text has the reason.
   work();

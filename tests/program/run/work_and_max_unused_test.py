@@ -55,4 +55,4 @@ def test_limit_of_the_lock_file_is_not_inherited():
 @pytest.mark.live
 def test_limit_is_scaled():
     write("a.json", LOCK | HOLDER_DIES | {"max_unused": "1s"})
-    assert '"max_unused" is 500 ms' in holdfast("run a.json --world live --scale 0.5", status=1).output
+    assert '"max_unused" is 500 ms' in holdfast("run a.json --world live --scale 0.5", status=1).text

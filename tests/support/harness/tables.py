@@ -57,6 +57,7 @@ def assert_worse(lock, row, *phrases, options=None):
     write("mylock.json", lock)
     result = holdfast("test mylock.json", *(["--row", row] if options is None else options), status=1)
     assert row in rows_that_are("worse") and not result.bugs
-    for phrase in (f"WORSE: {row}\n", *phrases):
-        assert phrase in result.output
+    assert f"WORSE: {row}\n" in result.output
+    for phrase in phrases:
+        assert " ".join(phrase.split()) in result.text
     return result
