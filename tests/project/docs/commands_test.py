@@ -119,9 +119,6 @@ class TestSimulated(Reader):
     def test_readme_shows_a_real_report(self):
         self.follow(section("Read a violation report"), commands=1)
 
-    def test_tutorial_goes_from_red_to_green(self):
-        self.follow(TUTORIAL, commands=6)
-
     def test_page_of_reports_has_real_output(self):
         page = (ROOT / "scenarios/docs/reports.md").read_text()
         self.follow(page, commands=1)
@@ -141,6 +138,9 @@ class TestRealRedis(Reader):
 
 @pytest.mark.drivers
 class TestDrivers(Reader):
+    def test_tutorial_goes_from_red_to_green(self):
+        self.follow(TUTORIAL, commands=6)
+
     def test_readme_goes_from_a_met_requirement_to_a_missed_one(self):
         del os.environ["HOLDFAST_PYTHON"]  # It would replace the pinned redis-py with Debian's.
         self.follow(CI_SECTION, commands=3)
