@@ -16,9 +16,6 @@ using std::chrono::ceil;
 // tolerance depends on it.
 constexpr int kCallsPerTtl = 100, kPollsPerCall = 4;
 
-// A first attempt may only discover a broken connection, and a second the new master.
-constexpr int kHastyAttempts = 3;
-
 std::vector<std::string> holder_names(const model::Scenario& scenario) {
   std::vector<std::string> names{"A"};
   for (int permit = 2; permit <= scenario.lock.permits; ++permit) {
@@ -100,8 +97,8 @@ std::vector<Step> rival_steps(const Stage& stage, const Experiment& experiment,
   std::vector<Step> steps = job_steps(stage, rival.wait, rival.job.value_or(short_job));
   Step& acquire = steps.front();
   if (rival.wait > Duration()) keep_calling(stage, acquire);
-  if (rival.is_hasty && !plan::is_election(stage.subject.scenario)) {
-    acquire.retry = ceil<Ms>(rival.wait / kHastyAttempts);
+  if (rival.attempts > 0 && !plan::is_election(stage.subject.scenario)) {
+    acquire.retry = ceil<Ms>(rival.wait / rival.attempts);
     acquire.wait_per_call = Duration();
   }
   steps.insert(steps.begin(),

@@ -71,7 +71,7 @@ struct FaultForm {
 
 struct Rival {
   Duration arrival{}, wait{};
-  bool is_hasty = false;  // It makes a few single attempts during its wait, and never sleeps long.
+  int attempts = 0;  // If not 0, it spreads this many calls over its wait, and none of them waits.
   std::optional<Duration> job = {};  // The default is Stage::short_job.
 };
 

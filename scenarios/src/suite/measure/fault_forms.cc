@@ -47,6 +47,17 @@ auto on_masters(const Stage& stage, const Fault& effect) {
   };
 }
 
+Forms pauses() {
+  const auto pause = on_victim(model::Pause{});
+  // The client's timeout is already running, but its request leaves only after the pause.
+  const auto while_connecting = [pause](Placement at) {
+    at.onset.when_to_stop = {.at = Stage::kStart + std::chrono::microseconds(1)};
+    return pause(at);
+  };
+  return {{holder, kWhileHolding | kBeforeWrite | kAtCommands, kAtCommands | kWhileWaiting, pause},
+          {holder, 0, kBeforeAcquire, while_connecting}};
+}
+
 Forms network_delays(const Stage& stage) {
   const auto delay = [&stage](Direction direction) {
     return [&stage, direction](const Placement& at) {
@@ -291,8 +302,7 @@ std::vector<FaultForm> forms_of(Row row, const Stage& stage) {
     case Row::long_work:
       return {{servers, kGranted | kAfterRace, kGranted}};
     case Row::pause:
-      return {{holder, kWhileHolding | kBeforeWrite | kAtCommands, kAtCommands | kWhileWaiting,
-               on_victim(model::Pause{})}};
+      return pauses();
     case Row::network_delay:
       return network_delays(stage);
     case Row::outage:

@@ -263,6 +263,17 @@ class RowMeter {
       contested.rivals.push_back(rival);
       if (WitnessPtr harm = attack(contested, &first->seen)) return harm;
     }
+    return experiment.rivals.empty() ? attack_bare_majority(experiment, first->seen) : nullptr;
+  }
+
+  // A holder with a bare majority loses the lock when its oldest key expires. Whether a rival takes
+  // the other keys from it is a race, so this tries several seeds.
+  WitnessPtr attack_bare_majority(Experiment experiment, const Observation& alone) {
+    if (!alone.rival_for_minority || alone.rivals_at_losses.empty()) return nullptr;
+    experiment.rivals = {*alone.rival_for_minority, alone.rivals_at_ends.front()};
+    for (std::uint64_t i = 0; i < kSeedsOfRace; ++i, ++experiment.seed) {
+      if (WitnessPtr harm = attack(experiment)) return harm;
+    }
     return nullptr;
   }
 
@@ -396,6 +407,8 @@ class RowMeter {
         (row_ == Row::restart || row_ == Row::power_loss) && stage_.parts.masters.size() > 1;
     if (resets_several && phase == kBeforeRelease && figures_.unused < ttl_) return kSeedsOfResets;
     if (phase == kAfterRace || phase == kDuringFsync) return kSeedsOfRace;
+    // A client that resumes may handle its open connection or its timeout first.
+    if (row_ == Row::pause && phase == kBeforeAcquire && stage_.timeout) return kSeedsOfRace;
     const bool elects = needs_promotion(row_) && plan::failover_ms(stage_.subject.scenario) > 0;
     if (!elects) return 1;
     const bool is_undecided = is_close_ && figures_.has_one_holder && !experiment.heals;
@@ -430,7 +443,9 @@ class RowMeter {
                               experiment.form->target == FaultForm::Target::holder;
       const bool aborts_acquire = phase == kInAcquire && experiment.form->delays_replies &&
                                   size > stage_.timeout && size / 2 < stage_.timeout;
-      if (leaves_key && !aborts_acquire && figures_.unused + size >= ttl_) continue;
+      const bool is_set_late = (phase & (kBeforeAcquire | kBetweenJobs)) != 0;
+      const Duration rest = is_set_late ? ttl_ : ttl_ - size;
+      if (leaves_key && !aborts_acquire && figures_.unused >= rest) continue;
 
       experiment.rivals = {stage_.waiting_rival(size)};
       // If the first rival is gone, a second shows what it has left behind.

@@ -1,6 +1,7 @@
 #include "scenarios/src/suite/measure/observation.h"
 
 #include <algorithm>
+#include <set>
 
 #include "reports/check/record/record.h"
 #include "scenarios/src/engine/classify.h"
@@ -62,9 +63,30 @@ std::optional<Nanos> first_late_command(const Record& record, Duration size) {
   return late == record.history.events.end() ? std::nullopt : std::optional(late->at);
 }
 
+std::optional<Rival> rival_for_minority(const Stage& stage, const Record& record,
+                                        const Grant& holder) {
+  std::vector<Duration> votes;
+  std::set<history::NodeId> voters;
+  for (std::size_t i = holder.returned.event; i > holder.called.event; --i) {
+    const Event& event = record.history.events[i];
+    if (event.is(Kind::key_set) && event.actor != 0 && voters.insert(event.node).second) {
+      votes.insert(votes.begin(), Duration(event.at));
+    }
+  }
+  const std::size_t masters = stage.parts.masters.size(), majority = masters / 2 + 1;
+  if (masters < 3 || votes.size() <= majority) return std::nullopt;
+  if (votes[majority] - votes[majority - 1] <= stage.lead) return std::nullopt;
+
+  constexpr int kMostAttempts = 200;  // This bounds the cost of a long delay.
+  const Ms arrival = std::chrono::floor<Ms>(votes[majority]) - stage.lead;
+  return Rival{arrival, std::chrono::ceil<Ms>(votes.back() - arrival), kMostAttempts};
+}
+
 void add_rivals(const Stage& stage, const Record& record, Duration size, Observation& seen) {
+  // A first attempt may only discover a broken connection, and a second the new master.
+  constexpr int kAttempts = 3;
   const auto add_before = [&](Nanos end) {
-    const Rival rival{Duration(end) - stage.lead, stage.lead, /*is_hasty=*/true};
+    const Rival rival{Duration(end) - stage.lead, stage.lead, kAttempts};
     add_distinct(stage, rival, seen.rivals_at_ends);
   };
 
@@ -75,6 +97,8 @@ void add_rivals(const Stage& stage, const Record& record, Duration size, Observa
     if (holder.section.end <= fault) continue;
     add_rivals_at_losses(stage, record, holder, seen.rivals_at_losses);
     add_before(holder.section.end);
+    if (!seen.rival_for_minority)
+      seen.rival_for_minority = rival_for_minority(stage, record, holder);
   }
   if (const auto late = first_late_command(record, size)) add_before(*late);
 }

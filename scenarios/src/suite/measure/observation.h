@@ -35,6 +35,9 @@ struct Observation {
   // Each comes just before a holder leaves, or just before the first command after the fault runs.
   // These need no knowledge of the lock's keys.
   std::vector<Rival> rivals_at_ends = {};
+  // If a holder asked its masters in turn, this rival calls without a break from the moment
+  // at which the holder had a majority. Its failed attempts can cost the holder its youngest keys.
+  std::optional<Rival> rival_for_minority = {};
 
   bool has_harm() const {
     return measured.two_holders || measured.data == check::DataState::damaged;
