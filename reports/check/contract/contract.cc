@@ -47,7 +47,9 @@ class HolderRules {
       const bool may_be_late = all_.of(turn).hold(kLives, {at, at});
       const bool was_holding =
           turn.acquire.ok && turn.acquire.end <= at && (!is_over || may_be_late);
-      if (was_holding && why_unprotected(run_, turn, std::min(at, turn.left)) != Excuse::none) {
+      // A fault that begins as the holder leaves has not touched its hold.
+      const Nanos last_inside = std::max(turn.acquire.end, turn.left - 1);
+      if (was_holding && why_unprotected(run_, turn, std::min(at, last_inside)) != Excuse::none) {
         crash.excuse = Excuse::throws_on_loss;
       }
     }

@@ -41,10 +41,7 @@ def test_lock_that_notices_a_sleep_keeps_its_verdict(waiter, weaknesses):
 
 @pytest.mark.drivers
 @pytest.mark.parametrize("file", sorted(LOCKS.glob("planted/*.json")), ids=lambda file: file.stem)
-def test_planted_and_correct_locks_have_the_same_findings_and_tables(file, request):
-    if file.stem == "bug-py-orphan-renewed":
-        request.applymarker(pytest.mark.xfail(reason="with sleeping waiters, the plan finds one more weakness"))
-
+def test_planted_and_correct_locks_have_the_same_findings_and_tables(file):
     def test(option):
         enter_new_folder()
         # With their own retry delay, these locks poll too seldom to sleep.

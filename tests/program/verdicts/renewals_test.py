@@ -66,6 +66,16 @@ def test_error_in_a_thread_keeps_its_name_if_the_call_fails_with_it():
     assert result.bugs == {"library-crash-in-thread"}
 
 
+def test_fault_that_begins_with_the_release_does_not_excuse_a_later_error():
+    release = {"client": "A", "point": "before_release"}
+    result = run(driver("planted/orphan-renewed", watchdog=True), clients={"A": works("3s") + turn("0s", "100ms")},
+                 faults=[{"error": "n1", "text": "MISCONF", "for": "100ms", "on": release}])
+    assert result.bugs == {"library-crash-in-thread"}
+    location = result.scenarios[0]["violations"][0]["location"]
+    assert location["stack"][location["chosen"]]["function"] == "hold"
+    assert not location.get("note"), "the line must come from the error's own stack"
+
+
 @pytest.mark.long
 def test_watchdog_that_retries_passes():
     search(shared_state(watchdog=True), "--faults error,drop_reply", status=0)

@@ -2,6 +2,7 @@
 
 import sys
 import threading
+import traceback
 
 from .. import DriverError
 from .channel import error_text
@@ -10,11 +11,15 @@ from .session import is_driver_failure
 
 def watch_threads(channel):
     """Reports each error that ends a thread, and prints it as Python does."""
-    print_error = threading.excepthook
 
     def excepthook(arguments):
         _report(channel, arguments.exc_value)
-        print_error(arguments)
+        if arguments.exc_type is SystemExit:
+            return
+        # Python's own hook writes single characters. That many system calls take simulated time,
+        # and the report looks for the stack at the instant of the error.
+        stack = traceback.format_exception(arguments.exc_type, arguments.exc_value, arguments.exc_traceback)
+        sys.stderr.write(f"Exception in thread {threading.current_thread().name}:\n{''.join(stack)}")
 
     threading.excepthook = excepthook
 
