@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "reports/check/record/record.h"
+#include "reports/diagnose/origin.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/files/trust.h"
@@ -106,8 +107,10 @@ const history::Event* error_behind(const report::ViolationRun& run) {
   if (!finding.is(check::Cause::none, check::Cause::gives_up_early)) return nullptr;
 
   const report::Record record(run.history);
-  const bool is_never_granted = finding.check == check::Check::progress && record.acquired.empty();
-  if (!is_never_granted && finding.check != check::Check::undisturbed_hold) return nullptr;
+  const bool fails_by_itself =
+      finding.check == check::Check::progress &&
+      (record.acquired.empty() || report::HarmedCall(record, finding).sent_nothing());
+  if (!fails_by_itself && finding.check != check::Check::undisturbed_hold) return nullptr;
   const auto found = std::ranges::find_if(run.history.events, [&](const history::Event& event) {
     return is_thrown(event) && event.grant == finding.first_grant &&
            event.at == finding.overlap.end;

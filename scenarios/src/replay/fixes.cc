@@ -824,7 +824,10 @@ void advise(const Scenario& scenario, const std::vector<report::TestedFix>& fixe
     remedy = std::move(advice);
     return;
   }
-  const std::string_view usual_name = usual_fix(finding.excuse);
+  // The usual fixes keep holders apart or protect data. None of them helps a waiter.
+  const bool is_wait =
+      finding.check == check::Check::progress || finding.check == check::Check::bounded_calls;
+  const std::string_view usual_name = is_wait ? "" : usual_fix(finding.excuse);
   const auto usual = std::ranges::find(fixes, usual_name, &report::TestedFix::name);
   const bool is_tested = usual != fixes.end();
   const bool asks_for_fencing = usual_name == usual_fix(check::Excuse::pause);

@@ -442,7 +442,7 @@ class Planner {
                                           line_of(original.origin, original_));
 
     // A hold counts as at most one violation, so a second long pause in the same hold is wasted.
-    // Space the pauses so that this affects at most the fraction kBoostedTime.
+    // Space the pauses so widely that at most the share kBoostedTime of them is wasted.
     double shortest_period = std::max(mean, typical_hold_ / 2) / kBoostedTime;
 
     // Without a watchdog, two boosted pauses in one critical section add up, and the number of such

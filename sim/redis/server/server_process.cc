@@ -18,7 +18,7 @@ void ServerProcess::reset(const ServerOptions& options, Duration wall_now) {
   // A multiple of every default period: 100 ms, 1 s, 10 s, and 30 s for the writeback of the OS.
   constexpr std::uint64_t kCommonPeriodUs = 30'000'000;
   timer_origin_ -= std::chrono::microseconds(random_.below(kCommonPeriodUs));
-  // All servers draw the same phase, because their clocks agree.
+  // A wall-clock second begins at the same time on all servers, so all use one random stream.
   Random of_all_servers(options.seed, Purpose::server);
   second_phase_ = std::chrono::milliseconds(of_all_servers.below(1000));
 }

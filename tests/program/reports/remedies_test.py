@@ -114,3 +114,13 @@ def test_repeated_task_is_advised_a_minimum_hold_only_if_that_works(start, outco
 def test_safe_page_names_only_a_protection_that_the_run_needed(work, is_needed):
     explain({"watchdog": True}, clients={"A": works(work), "B": turn("500ms")})
     assert ("Without the watchdog, this run has two holders" in read("reports-out/case-sim-seed-1.trace.html")) == is_needed
+
+
+@pytest.mark.parametrize("is_fenced", [True, False])
+def test_waiter_that_is_cut_off_gets_no_advice_about_data(is_fenced):
+    result = explain({"fencing": is_fenced}, guarded={"data": {"fencing": is_fenced}},
+                     servers={"n1": {"sentinels": 3, "down_after": "1s"}, "n2": {"replica_of": "n1"}},
+                     clients={"A": turn("1s", "40s", {"write": "data"}), "B": turn("5s", "5s", {"write": "data"})},
+                     faults=[{"partition": [["A"], ["n1", "n2", "s1", "s2", "s3", "B"]], "at": "500ms"}])
+    assert result.labels == {"unreachable"}
+    assert not re.search("(?i)fencing|resource", result.findings[0]["remedy"])

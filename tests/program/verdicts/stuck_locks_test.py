@@ -1,8 +1,10 @@
 """Waiters that get the lock late or never."""
 
+from pathlib import Path
+
 import pytest
 from harness.locks import assert_label, assert_passes, assert_separates, driver, flawed, judge, plain, run, turn, works
-from harness.program import assert_golden
+from harness.program import LOCKS, assert_golden, holdfast
 
 
 def test_stall_that_ends_is_told_from_one_that_does_not():  # redlock-universal 0.8.2 and 0.8.5
@@ -124,3 +126,12 @@ def test_callers_that_are_refused_for_a_day_are_not_safe(period, unused):
     assert blocked.scenarios[0]["starved"] and unused in blocked.text
     assert "ttl: 30s, watchdog: true" in blocked.scenarios[0]["remedy"]
     assert "starved" not in run({"ttl": "30s", "watchdog": True}, **scenario).scenarios[0]
+
+
+def test_call_that_throws_before_any_command_shows_its_own_line_although_others_succeed():
+    Path("picky.py").write_text((LOCKS / "planted/orphan-renewed.py").read_text().replace(
+        "give_up = time.monotonic() + request.wait", "give_up = time.monotonic() + 1 / request.wait"))
+    result = run({"driver": str(Path("picky.py").resolve()), "watchdog": True},
+                 clients={"A": turn("0s", "0s"), "B": turn("1s", "1s")})
+    assert "| give_up = " in holdfast("run case.json --allow-exec --seeds 1 --explain", status=1).output
+    assert result.bugs == {"progress"}
