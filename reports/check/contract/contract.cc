@@ -47,8 +47,8 @@ class HolderRules {
       const bool may_be_late = all_.of(turn).hold(kLives, {at, at});
       const bool was_holding =
           turn.acquire.ok && turn.acquire.end <= at && (!is_over || may_be_late);
-      // A fault that begins as the holder leaves has not touched its hold.
-      const Nanos last_inside = std::max(turn.acquire.end, turn.left - 1);
+      // A fault that begins as the holder leaves can explain only an error during the release.
+      const Nanos last_inside = is_over ? std::max(turn.acquire.end, turn.left - 1) : turn.left;
       if (was_holding && why_unprotected(run_, turn, std::min(at, last_inside)) != Excuse::none) {
         crash.excuse = Excuse::throws_on_loss;
       }

@@ -1,5 +1,7 @@
 """Mistakes of watchdogs and of `extend`."""
 
+import re
+
 import pytest
 from harness.locks import (EXTEND, THREE_MASTERS, assert_label, assert_separates, driver, flawed, judge, run, search,
                            shared_state, turn, works)
@@ -55,7 +57,8 @@ def test_watchdog_that_an_error_ends_silently_is_a_bug(kind):
 @pytest.mark.long
 def test_errors_that_escape_one_thread_are_one_bug():
     result = judge("test --faults error,drop_reply --max-faults 1", shared_state("error-escapes-watchdog", watchdog=True))
-    assert {bug for bug in result.bugs if "crash" in bug} == {"library-crash-in-thread"}
+    assert result.bugs == {"not-renewed"}  # The crash and the end of the renewals are one mistake.
+    assert re.findall(r"id +(library-crash\S*)", result.output) == ["library-crash-in-thread"]
 
 
 def test_error_in_a_thread_keeps_its_name_if_the_call_fails_with_it():

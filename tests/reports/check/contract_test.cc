@@ -409,6 +409,16 @@ TEST(Contract, CrashIsOnlyAWeaknessAfterTheLease) {
   }
 }
 
+TEST(Contract, FaultThatBeginsWithTheReleaseExcusesOnlyACrashDuringIt) {
+  for (const Nanos at : {6'000, 8'000}) {
+    Calls calls;
+    calls.holds(kA, 0, 5'000).release.end = in_ms(7'000);
+    calls.run.library_crashes.emplace_back(kA, in_ms(at));
+    EXPECT_EQ(calls.with(FaultType::eviction, 5'000, 5'000, 0, 1).verdict(),
+              at == 6'000 ? "throws-on-loss" : "library-crash");
+  }
+}
+
 TEST(Contract, TokensOfWritersIncreaseUnlessDataWasLost) {
   Calls calls;
   calls.holds(kA, 0, 100).fencing_token = 2;
