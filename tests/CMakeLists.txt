@@ -131,8 +131,8 @@ holdfast_tests(scenarios/model unit holdfast_model)
 holdfast_tests(scenarios/run unit holdfast_run fmt::fmt
   AND scenarios/clients scenarios/replay scenarios/traffic scenarios/worlds/common scenarios/worlds/simulated
   LONG *.ReportOfTenThousand*)
-holdfast_tests(scenarios/search unit holdfast_sweep holdfast_search
-  AND scenarios/clients/external scenarios/engine scenarios/plan scenarios/sweep
+holdfast_tests(scenarios/search unit holdfast_sweep holdfast_suite
+  AND scenarios/clients/external scenarios/engine scenarios/plan scenarios/suite scenarios/sweep
   LONG *BoostedAccuracy* *.IntervalCoversCorrelated* PlannedTrials.AreValid* PlanGrid.Every*)
 holdfast_tests(scenarios/worlds/live live holdfast_live_run holdfast_tcp Hiredis::Hiredis
   AND conformance/tcp scenarios/faults

@@ -1,6 +1,7 @@
 #include "scenarios/src/suite/measure/observation.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "reports/check/record/record.h"
@@ -35,10 +36,19 @@ bool may_free_lock(const Event& event, const Grant& holder) {
 
 void add_rivals_at_losses(const Stage& stage, const Record& record, const Grant& holder,
                           std::vector<Rival>& rivals) {
+  std::map<std::pair<history::NodeId, history::ResourceId>, history::ActorId> creators;
   for (std::size_t i = holder.called.event; i < record.history.events.size(); ++i) {
     const Event& event = record.history.events[i];
     if (event.at >= holder.section.end) break;
+    if (event.is(Kind::key_set)) creators.try_emplace({event.node, event.resource}, event.actor);
     if (!may_free_lock(event, holder)) continue;
+
+    // With each poll, a waiter sets and deletes a key on a master that the holder does not have.
+    const auto creator = creators.extract({event.node, event.resource});
+    const bool is_clean_up = event.is(Kind::key_deleted) && creator &&
+                             creator.mapped() == event.actor && event.actor != 0 &&
+                             event.actor != holder.actor;
+    if (is_clean_up) continue;
 
     // The other masters lose their keys within one trip of the first.
     const Duration arrival =
