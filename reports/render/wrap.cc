@@ -8,6 +8,15 @@
 #include "reports/render/escape.h"
 
 namespace holdfast::report {
+namespace {
+
+// Returns true for a word like "src/shop.py:47", which terminals and editors can open.
+bool is_source_location(std::string_view word) {
+  const std::size_t colon = word.find_last_not_of("0123456789,");
+  return word.find('/') < colon && colon + 1 < word.size() && word[colon] == ':';
+}
+
+}  // namespace
 
 std::vector<std::string> wrap(std::string_view untrusted, std::size_t columns) {
   const std::string escaped = escape_terminal(untrusted);
@@ -26,7 +35,8 @@ std::vector<std::string> wrap(std::string_view untrusted, std::size_t columns) {
     }
 
     // Split a word that is longer than a line, after a hyphen or slash if possible.
-    while (first_columns(word, columns).size() < word.size()) {
+    const bool may_split = !is_source_location(word);
+    while (may_split && first_columns(word, columns).size() < word.size()) {
       std::string_view part = first_columns(word, columns);
       const std::size_t seam = part.find_last_of("-/");
       if (seam != std::string_view::npos) part = part.substr(0, seam + 1);

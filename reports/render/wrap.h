@@ -13,7 +13,8 @@ namespace holdfast::report {
 inline constexpr std::size_t kUnwrapped = INT32_MAX;
 
 // Wraps text at spaces and returns at least one line, escaped as by escape_terminal(). A word
-// longer than `columns` is split, after a '-' or '/' if possible.
+// longer than `columns` is split, after a '-' or '/' if possible, unless it is a path with a line
+// number.
 std::vector<std::string> wrap(std::string_view untrusted, std::size_t columns);
 // Returns the text as whole lines: the first starts with `head`, and the others are indented as
 // far. `head` must already be escaped. Returns "" if the text is empty.

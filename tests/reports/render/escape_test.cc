@@ -69,6 +69,11 @@ TEST(Wrap, BreaksAtSpacesAndSplitsLongWords) {
   EXPECT_EQ(wrap("\u00FC\u00FC \u00FC", 2), (std::vector<std::string>{"\u00FC\u00FC", "\u00FC"}));
 }
 
+TEST(Wrap, KeepsASourceLocationInOnePiece) {
+  EXPECT_EQ(wrap("at src/shop.py:47, x", 8),
+            (std::vector<std::string>{"at", "src/shop.py:47,", "x"}));
+}
+
 TEST(Wrap, CountsWideCharactersTwiceAndAccentsNotAtAll) {
   EXPECT_EQ(wrap("库存锁", 5), (std::vector<std::string>{"库存", "锁"}));
   EXPECT_EQ(padded("e\u0301", 2), "e\u0301 ");
