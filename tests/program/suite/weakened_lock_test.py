@@ -91,7 +91,7 @@ def test_much_longer_retry_delay_of_a_polling_lock_fails():
 
 def test_slower_failover_fails():
     record(PROTECTED)
-    assert_worse(PROTECTED.replace('"down_after": "1s"', '"down_after": "30s"'), "failover")
+    assert_worse(PROTECTED.replace('"down_after": "2s"', '"down_after": "30s"'), "failover")
     assert table()["failover"]["unused"] > 30
 
 
