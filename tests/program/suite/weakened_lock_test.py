@@ -14,6 +14,7 @@ def assert_guarded(edits, row, *phrases, lock=PROTECTED, options=None):
     record(lock)
     weaker = lock
     for old, new in edits.items():
+        assert old in weaker
         weaker = weaker.replace(old, new)
     return assert_worse(weaker, row, *phrases, options=options)
 
@@ -24,8 +25,7 @@ def test_losing_fencing_fails():
 
 @pytest.mark.long
 def test_page_about_ci_shows_the_real_output():
-    result = assert_guarded({'"fencing": true': '"fencing": false'}, "pause", 
-                            options=[])
+    result = assert_guarded({'"fencing": true': '"fencing": false'}, "pause", options=[])
     shown = re.search(r"\$ holdfast test\n(.*?)```", CI_PAGE, re.S)[1]
     for part in shown.split("...\n"):
         assert part in result.output
@@ -62,8 +62,8 @@ def test_losing_fsync_fails():
 
 
 def test_losing_wait_with_a_slow_failover_fails():
-    assert_guarded({'"replicas": 1': '"replicas": 0', '"down_after": "1s"': '"down_after": "30s"'},
-                   "split brain", "lock.replicas: 1 -> 0", 'down_after: "1s" -> "30s"')
+    assert_guarded({'"replicas": 1': '"replicas": 0', '"down_after": "2s"': '"down_after": "30s"'},
+                   "split brain", "lock.replicas: 1 -> 0", 'down_after: "2s" -> "30s"')
 
 
 def test_much_shorter_ttl_with_a_watchdog_is_a_trade_off_that_fails():
