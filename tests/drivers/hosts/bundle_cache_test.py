@@ -53,7 +53,9 @@ class BundleCache(DriverTest):
             self.assert_key(name)
 
     def test_type_in_decorator_metadata_is_an_input(self):
-        (self.folder / "node_modules").symlink_to(DRIVERS.parents[1] / "tests/fixtures/locks/node_modules")
+        (self.folder / "node_modules").symlink_to(
+            DRIVERS.parents[1] / "tests/fixtures/locks/node_modules"
+        )
         options = '"experimentalDecorators": true, "emitDecoratorMetadata": true'
         self.write("tsconfig.json", '{"compilerOptions": {%s, "types": [], "lib": []}}' % options)
         self.write_driver("./lock")

@@ -18,8 +18,12 @@ def watch_threads(channel):
             return
         # Python's own hook writes single characters. That many system calls take simulated time,
         # and the report looks for the stack at the instant of the error.
-        stack = traceback.format_exception(arguments.exc_type, arguments.exc_value, arguments.exc_traceback)
-        sys.stderr.write(f"Exception in thread {threading.current_thread().name}:\n{''.join(stack)}")
+        stack = traceback.format_exception(
+            arguments.exc_type, arguments.exc_value, arguments.exc_traceback
+        )
+        sys.stderr.write(
+            f"Exception in thread {threading.current_thread().name}:\n{''.join(stack)}"
+        )
 
     threading.excepthook = excepthook
 
