@@ -428,7 +428,7 @@ class RowMeter {
       experiment.idle = 2 * stage_.round_trip;  // The fault begins after the first.
     }
     if (row_ == Row::client_crash && phase == kGranted) try_crash_after_long_wait(experiment);
-    if (row_ == Row::server_clock) try_rejected_release(experiment);
+    if (row_ == Row::server_clock) try_rejected_writes(experiment);
     if (needs_promotion(row_)) {
       if (phase == kBeforeAcquire && row_ == Row::failover) try_lost_counter(experiment);
       experiment.rivals = {stage_.waiting_rival({})};
@@ -494,13 +494,13 @@ class RowMeter {
 
   // After its clock has jumped, a master takes its replicas to be lagging, for a part of the next
   // second. With min-replicas-to-write, it then rejects writes. A keeps doing jobs through that
-  // time.
-  void try_rejected_release(Experiment experiment) {
+  // time, and waits for each. The rival comes afterwards, and meets what a rejected release left.
+  void try_rejected_writes(Experiment experiment) {
     const auto needs_replicas = [](const auto& server) { return server.min_replicas_to_write > 0; };
     if (std::ranges::none_of(stage_.subject.scenario.servers, needs_replicas)) return;
 
     constexpr Ms kUntilNextAck{1'000};
-    experiment.later_jobs = static_cast<int>(kUntilNextAck / experiment.job);
+    experiment.earlier_jobs = static_cast<int>(kUntilNextAck / experiment.job);
     experiment.rivals = {stage_.waiting_rival({})};
     experiment.rivals.front().arrival += kUntilNextAck;
     for (; experiment.seed <= kSeedsOfRace; ++experiment.seed) {
