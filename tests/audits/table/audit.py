@@ -152,6 +152,12 @@ class Audit:
         if column not in found:
             raise AuditError(f"the report of {path} disagrees with its tally; check measurement_of()")
 
+        # If the resource rejects the callers' last job, the run says "for ever", however soon it has ended.
+        last = trace["events"][-1]
+        if column == "unused" and last["kind"] == "run_ended" and last["at_ns"] / 1e9 <= unused_limit(attack.lock, row):
+            path.unlink()
+            return
+
         claim, observed = found[column]
         if attack.size:
             observed += f" at size {attack.size:.3f} s"

@@ -63,7 +63,8 @@ def test_halved_unused_time_is_refuted():
 @pytest.mark.parametrize("number, row", [
     (1005, "restart"), (1028, "split brain"), (1037, "failover"), (1051, "stale replica"),
     (1088, "power loss"), (1154, "outage"), (1163, "server clock"), (1165, "power loss"), (1198, "network delay"),
-    (2015, "pause"), (2088, "network delay"), (3027, "server clock")])
+    (2015, "pause"), (2088, "network delay"), (3027, "server clock"), (4036, "split brain"),
+    (4077, "power loss"), (4093, "outage")])
 def test_cell_that_was_once_refuted_stands(number, row):
     audit = audit_of(draw_lock_file(number), f"lock-{number}.json")
     audit.attack(*audit.record_table([row]))

@@ -101,6 +101,7 @@ std::vector<Step> rival_steps(const Stage& stage, const Experiment& experiment,
     acquire.retry = ceil<Ms>(rival.wait / rival.attempts);
     acquire.wait_per_call = Duration();
   }
+  if (rival.jobs > 1) steps = {{.kind = Step::Kind::repeat, .times = rival.jobs, .steps = steps}};
   steps.insert(steps.begin(),
                {.kind = Step::Kind::sleep, .duration = first_sleep(experiment, rival)});
   return steps;
@@ -121,11 +122,8 @@ std::vector<Step> busy_rival_steps(const Stage& stage, const Experiment& experim
   const Duration ttl = stage.parts.ttl;
   Rival rival = experiment.rivals.front();
   rival.job = std::min(stage.subject.scenario.work.value_or(ttl), ttl / 2);
-  const std::vector<Step> once = rival_steps(stage, experiment, rival);
-  return {once.front(),
-          {.kind = Step::Kind::repeat,
-           .times = static_cast<int>(std::min(1 + ttl / *rival.job, kMostJobs)),
-           .steps = {once.begin() + 1, once.end()}}};
+  rival.jobs = static_cast<int>(std::min(1 + ttl / *rival.job, kMostJobs));
+  return rival_steps(stage, experiment, rival);
 }
 
 // Returns how long A waits for a reply that never comes, if it gives up within a TTL.
@@ -235,7 +233,8 @@ std::optional<model::Scenario> Stage::scenario_of(const Experiment& experiment) 
 
   // A lock may leave the key of each earlier job to expire.
   const Duration before = kStart + experiment.earlier_jobs * parts.ttl + experiment.idle;
-  const Duration jobs = (2 + experiment.later_jobs) * experiment.job;
+  Duration jobs = (2 + experiment.later_jobs) * experiment.job;
+  for (const Rival& rival : experiment.rivals) jobs += rival.jobs * rival.job.value_or(Duration());
   load.until_ms = plan::to_ms(before + jobs + waiting_rival(experiment.size).wait + parts.ttl);
   return subject.scenario_of({std::move(load), faults_of(experiment)});
 }

@@ -73,6 +73,7 @@ struct Rival {
   Duration arrival{}, wait{};
   int attempts = 0;  // If not 0, it spreads this many calls over its wait, and none of them waits.
   std::optional<Duration> job = {};  // The default is Stage::short_job.
+  int jobs = 1;                      // It does this many, one after the other.
 };
 
 struct Experiment {

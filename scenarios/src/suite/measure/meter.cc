@@ -385,15 +385,12 @@ class RowMeter {
     }
   }
 
-  bool repeats_lost_renewal(const Experiment& experiment) const {
-    return experiment.form->drops_packets && stage_.timeout &&
-           experiment.onset.phase == kBeforeRenewal;
-  }
-
-  // The retries of a renewal race with those of TCP, so the slowest TCP is not always the worst.
-  // Confirms the tolerance with seeds that were not chosen for their timers.
+  // A client's timeout and its retries race with those of TCP, so the slowest TCP is not always the
+  // worst. Confirms the tolerance with seeds that were not chosen for their timers.
   void try_ordinary_tcp(Experiment experiment) {
-    if (!repeats_lost_renewal(experiment) || figures_.has_one_holder) return;
+    const bool races = experiment.form->drops_packets && stage_.timeout &&
+                       (experiment.onset.phase & (kInAcquire | kBeforeRenewal)) != 0;
+    if (!races || figures_.has_one_holder) return;
     for (std::uint64_t i = 1; i <= kSeedsOfRace && figures_.tolerance > Duration(); ++i) {
       experiment.seed = kSeedsOfSlowTcp + i;
       try_size(experiment, figures_.tolerance);
@@ -402,7 +399,8 @@ class RowMeter {
 
   std::uint64_t seeds_for(const Experiment& experiment) const {
     const Phase phase = experiment.onset.phase;
-    if (repeats_lost_renewal(experiment)) return kSeedsOfSlowTcp;
+    const bool loses_renewal = experiment.form->drops_packets && phase == kBeforeRenewal;
+    if (loses_renewal && stage_.timeout) return kSeedsOfSlowTcp;
     const bool resets_several =
         (row_ == Row::restart || row_ == Row::power_loss) && stage_.parts.masters.size() > 1;
     if (resets_several && phase == kBeforeRelease && figures_.unused < ttl_) return kSeedsOfResets;
@@ -431,6 +429,7 @@ class RowMeter {
     if (row_ == Row::server_clock) try_rejected_writes(experiment);
     if (needs_promotion(row_)) {
       if (phase == kBeforeAcquire && row_ == Row::failover) try_lost_counter(experiment);
+      if (phase == kBeforeAcquire && row_ != Row::failover) try_forked_counter(experiment);
       experiment.rivals = {stage_.waiting_rival({})};
       experiment.rivals.front().arrival += experiment.job + experiment.form->promotes_after;
       attack(experiment);
@@ -519,8 +518,7 @@ class RowMeter {
   // Lets the servers lose what earlier jobs have written. If that includes a fencing counter, the
   // resource rejects every job until the counter has caught up.
   void try_lost_counter(Experiment experiment) {
-    const model::GuardedSpec* const resource = stage_.parts.resource;
-    experiment.earlier_jobs = resource != nullptr && resource->fencing ? kJobsBeforeLostCounter : 1;
+    experiment.earlier_jobs = checks_tokens() ? kJobsBeforeLostCounter : 1;
     if (experiment.onset.phase == kBetweenJobs) {
       experiment.onset = after_jobs(stage_, experiment.earlier_jobs);
     }
@@ -534,6 +532,24 @@ class RowMeter {
     experiment.job = job_;
     experiment.later_jobs = experiment.earlier_jobs;
     run(experiment);
+  }
+
+  // Lets a master that is being replaced issue tokens that its successor never sees. The resource
+  // then rejects the jobs of a rival there until the second counter has caught up.
+  void try_forked_counter(Experiment experiment) {
+    if (!checks_tokens()) return;
+    experiment.later_jobs = kJobsBeforeLostCounter - 1;
+    Rival& rival = experiment.rivals.emplace_back(stage_.waiting_rival({}));
+    rival.arrival += kJobsBeforeLostCounter * (experiment.job + 3 * stage_.lead);
+    if (run(experiment)->seen.has_ordered_tokens) return;
+
+    rival.job = job_;
+    rival.jobs = kJobsBeforeLostCounter;
+    run(experiment);
+  }
+
+  bool checks_tokens() const {
+    return stage_.parts.resource != nullptr && stage_.parts.resource->fencing;
   }
 
   const Stage& stage_;
