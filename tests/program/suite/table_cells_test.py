@@ -39,6 +39,13 @@ def test_watchdog_tolerates_its_ttl_minus_the_renewal_interval():
     assert measure(with_lock(driver, options={"mistake": "renews-rarely"}), "pause")["tolerance"] < 1.5
 
 
+@pytest.mark.drivers
+def test_outage_ages_the_keys_of_a_lock_that_loads_its_script_on_each_master():
+    # The grant may come 10 s late, and TCP can double an outage.
+    lock = {"servers": {"n1": {}, "n2": {}, "n3": {}}, "lock": {"driver": "redlock4", "ttl": "30s"}, "work": "20s"}
+    assert_tolerates(lock, "outage", 5)
+
+
 def test_slow_polling_adds_no_tolerance():
     assert_tolerates(with_lock(FIXED_LEASE, retry="20s"), "pause", 25)
 

@@ -76,15 +76,17 @@ Forms outages(const Stage& stage) {
     return on_links(stage, Partition{mode, direction});
   };
   const auto refused = cut(PartitionMode::refuse);
-  Forms forms{{holder, kBeforeCalls, kBeforeRelease | kInAcquire | kWhileWaiting, refused},
-              {holder, kBeforeRenewal | kInAcquire | kInRenewal, kBeforeCalls,
-               cut(PartitionMode::hold), true, true},
-              {holder, kBeforeRenewal, kBeforeRelease, on_links(stage, plan::rejected_writes())},
-              {holder, kBeforeRenewal | kAtCommands, kInAcquire, cut(PartitionMode::stall)},
-              {holder, kInAcquire | kInRenewal, kInAcquire,
-               cut(PartitionMode::buffer, Direction::to_client), true},
-              {holder, kInAcquire | kInRenewal, 0, cut(PartitionMode::hold, Direction::to_client),
-               true, true}};
+  // A first acquire may load its script on each master by itself. Only a later one sets all keys
+  // at once, so that they all age while the replies are missing.
+  constexpr Phases kBeforeReplies = kInAcquire | kInRenewal | kBetweenJobs;
+  Forms forms{
+      {holder, kBeforeCalls, kBeforeRelease | kInAcquire | kWhileWaiting, refused},
+      {holder, kBeforeRenewal | kInAcquire | kInRenewal, kBeforeCalls, cut(PartitionMode::hold),
+       true, true},
+      {holder, kBeforeRenewal, kBeforeRelease, on_links(stage, plan::rejected_writes())},
+      {holder, kBeforeRenewal | kAtCommands, kInAcquire, cut(PartitionMode::stall)},
+      {holder, kBeforeReplies, kInAcquire, cut(PartitionMode::buffer, Direction::to_client), true},
+      {holder, kBeforeReplies, 0, cut(PartitionMode::hold, Direction::to_client), true, true}};
 
   const std::size_t masters = stage.parts.masters.size(), majority = masters / 2 + 1;
   if (majority == masters) return forms;
