@@ -15,60 +15,70 @@ import tempfile
 HERE = pathlib.Path(__file__).resolve().parent
 PAGE = HERE.parent / "docs/matrix.md"
 MARKER = "<!-- scenarios/comparisons/update_matrix.py generates the rest of this page. -->\n"
-LOCKS_PER_TABLE = 4
+SIZED_ROWS = ["long work", "pause", "network delay", "outage", "server clock", "client clock"]
+LONG_UNUSED = 45  # Seconds. Any lock can leave a key for its TTL of 30 s, and a client may need time to reconnect.
 
 
 def test_locks(program, out):
     """Returns the entries of findings.json. Several of these libraries have a bug, so the test may fail."""
-    command = [program, "test", HERE / "locks", "--row=all", "--set=work=1s", "--out", out, "--save-in", out]
+    command = [program, "test", HERE / "locks", "--row=all", "--out", out, "--save-in", out]
     status = subprocess.run(command).returncode
     if status not in (0, 1):
         sys.exit(status)
     return json.loads((out / "test/findings.json").read_text())["searches"]
 
 
-def cell(row):
-    if row is None:
-        return "-"
+def tolerance(row):
     if not row["tested"]:
         return "not tested"
-    words = []
-    if not row["one_holder"]:
-        words = [f"up to {row['tolerance']:g} s" if row["tolerance"] else "**two holders**"]
-    return "; ".join([*words, "for ever" if row["unused"] is None else f"{row['unused']:g} s"])
+    return "all" if row["one_holder"] else f"{row['tolerance'] or 0:g}"
 
 
-def table(searches):
-    rows = [{row["row"]: row for row in search["table"]} for search in searches]
-    lines = [["Fault", *(search["name"] for search in searches)], ["---"] * (1 + len(searches))]
-    for name in dict.fromkeys(name for of_lock in sorted(rows, key=len, reverse=True) for name in of_lock):
-        lines.append([name, *(cell(of_lock.get(name)) for of_lock in rows)])
-    return "".join(f"| {' | '.join(line)} |\n" for line in lines)
+def unused(row):
+    return "until the end" if row["unused"] is None else f"{row['unused']:g} s"
+
+
+def two_holders(rows):
+    """Lists the faults without a size that gave two holders, and those that could not be tested."""
+    names = [name if row["tested"] else f"({name}: not tested)" for name, row in rows.items()
+             if name not in SIZED_ROWS and not (row["tested"] and row["one_holder"])]
+    return ", ".join(names)
+
+
+def long_blocks(rows):
+    return ", ".join(f"{name} ({unused(row)})" for name, row in rows.items()
+                     if row["tested"] and (row["unused"] is None or row["unused"] > LONG_UNUSED))
+
+
+def table(title, head, lines):
+    return f"\n## {title}\n\n" + "".join(f"| {' | '.join(line)} |\n" for line in [head, ["---"] * len(head), *lines])
 
 
 def lock_file(search):
     return json.loads((HERE / "locks" / f"{search['name']}.json").read_text())
 
 
+def masters(search):
+    return sum("replica_of" not in server for server in lock_file(search)["servers"].values())
+
+
 def render(searches):
-    for search in searches:
+    tolerances, failures, locks = [], [], []
+    for search in sorted(searches, key=lambda search: (masters(search), search["name"])):
+        name, file = search["name"], lock_file(search)
         if not search["table"]:
-            sys.exit(f"the test of {search['name']} has no table")
+            sys.exit(f"the test of {name} has no table")
+        rows = {row["row"]: row for row in search["table"]}
 
-    text = ""
-    for title, is_redlock in ("One master with a replica", False), ("Three masters", True):
-        group = [search for search in searches if ("n3" in lock_file(search)["servers"]) == is_redlock]
-        text += f"\n## {title}\n"
-        for first in range(0, len(group), LOCKS_PER_TABLE):
-            text += "\n" + table(group[first:first + LOCKS_PER_TABLE])
-
-    text += "\n## The locks\n\n| Name | Lock | Watchdog | Versions |\n|---|---|---|---|\n"
-    for search in searches:
-        file = lock_file(search)
-        versions = ", ".join(f"{package} {version}" for package, version in search["versions"].items())
         watchdog = "yes" if file["lock"].get("watchdog") else "no"
-        text += f"| {search['name']} | {file['description']}. | {watchdog} | {versions} |\n"
-    return text
+        versions = ", ".join(f"{package} {version}" for package, version in search["versions"].items())
+        tolerances.append([name, watchdog, *(tolerance(rows[row]) for row in SIZED_ROWS)])
+        failures.append([name, str(masters(search)), two_holders(rows), long_blocks(rows)])
+        locks.append([name, file["description"], versions, "yes" if "cancel" in rows else "no"])
+
+    return (table("Tolerances in seconds", ["Lock", "Watchdog", *SIZED_ROWS], tolerances)
+            + table("Other faults", ["Lock", "Masters", "Two holders after", f"Unused for over {LONG_UNUSED} s after"], failures)
+            + table("The locks", ["Lock", "What it is", "Versions", "Tested with cancel"], locks))
 
 
 def main():
