@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <set>
 
@@ -98,6 +99,15 @@ TEST(Swarm, GeneratesOnlyTrialsThatTheParserAccepts) {
   }
 }
 
+// A pair of faults can end both callers while they acquire, so that no lock could give a grant.
+bool ends_every_caller(const Scenario& scenario) {
+  return std::ranges::all_of(scenario.clients, [&](const model::ClientSpec& client) {
+    return std::ranges::any_of(scenario.faults, [&](const model::FaultSpec& fault) {
+      return fault.is<model::Crash, model::Cancel>() && fault.target == client.name;
+    });
+  });
+}
+
 TEST(PlannedTrials, AreValidFilesInWhichAClientGetsTheLock) {
   for (const std::string& file : model::json_files(kScenarios + "examples/locks")) {
     const Subject subject = example(model::stem(file));
@@ -110,6 +120,7 @@ TEST(PlannedTrials, AreValidFilesInWhichAClientGetsTheLock) {
 
       // The trials of a site differ only in their fault, and simulating all takes a minute.
       if (!one.site.empty() && (&one - trials.data()) % 13 != 0) continue;
+      if (ends_every_caller(*scenario)) continue;
       simulated::SimRun run(*scenario);
       EXPECT_GT(run.run(kTrialSeed).grants, 0U) << trial_text(*scenario);
     }
