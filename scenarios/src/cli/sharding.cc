@@ -23,12 +23,12 @@ namespace {
 constexpr std::uint64_t kMaxShards = 10'000;
 constexpr int kMaxShardDepth = 32;  // Real shards nest less than 10 levels deep.
 
-// The options that a shard carries to the merge.
+// The options that a shard saves in its file, from which `holdfast merge` reads them.
 constexpr std::array kSavedOptions = {"--brute-force", "--budget",     "--explain",    "--faults",
                                       "--property",    "--max-events", "--max-faults", "--seed",
                                       "--seeds",       "--set",        "--strict",     "--target",
                                       "--trace",       "--vary",       "--every-poll"};
-// The options that apply only to the shard's own process. All others must be given to the merge.
+// The options that apply only to the shard's own process. All others belong to `holdfast merge`.
 constexpr std::array kLocalOptions = {"--allow-exec", "--jobs", "--out", "--shard", "--world"};
 
 std::string option_name(const std::string& option) { return option.substr(0, option.find('=')); }
