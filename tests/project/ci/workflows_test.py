@@ -194,7 +194,7 @@ class Workflows(unittest.TestCase):
         self.assertTrue(list(self.store.glob("findings-*/test/findings.json")))
 
     def test_action_publishes_reports_whether_or_not_the_scenarios_pass(self):
-        for status, change in enumerate(["", "--set expect.stale-write=holds"]):
+        for status, change in enumerate(["", "--set lock.ttl=60s"]):
             job = Job(self.store)
             copy_into(next(ROOT.glob("scenarios/catalogue/*/gc-pause.json")), job.work / "my locks")
             name = f"reports-{status}"
@@ -237,7 +237,7 @@ class Workflows(unittest.TestCase):
         (job.work / "src").mkdir()
         starter = [BUILD / "holdfast", "new", "mylock", "--driver", "python"]
         subprocess.run(starter, cwd=job.work / "src", check=True, capture_output=True)
-        job.composite({"arguments": "--budget 25runs"})
+        job.composite({"arguments": "--fail-fast"})
         self.assertEqual(job.status, 1, job.log)
         line = int(re.search(r"^::error file=src/mylock.py,line=(\d+),", job.log, re.M)[1])
         source = (job.work / "src/mylock.py").read_text().splitlines()
@@ -269,7 +269,8 @@ class Workflows(unittest.TestCase):
             self.assertEqual(job.status, status, job.log)
             self.assertIn("1 of 1 expectations met", job.log)
             summary = (job.home / "summary").read_text()
-            self.assertIn("| GC pause | yes | " + ["protected", r"**protected -\> damaged**"][status], summary)
+            (pause,) = re.findall(r"^\| pause \|.*", summary, re.M)
+            self.assertIn(["| data protected |", r"| **data protected -\> damaged** |"][status], pause)
 
     def test_action_does_not_evaluate_its_inputs(self):
         job = Job(self.store)

@@ -94,8 +94,8 @@ compare() {  # holdfast arguments...
 }
 
 start_cluster
-cp "$here/bare-del.json" .
-compare test bare-del.json --budget "${runs}runs"
-[ -n "$(ls bare-del.findings)" ]
+cp "$here/setnx-expire.json" .
+compare test setnx-expire.json --budget "${runs}runs"
+[ -n "$(ls setnx-expire.findings)" ]
 compare run "$here/random-pauses.json" --seeds "$runs"
 compare sweep "$here/random-pauses.json" --vary lock.ttl=1s,2s --seeds "$runs"
