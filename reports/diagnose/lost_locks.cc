@@ -267,8 +267,12 @@ Diagnosis LostLock::own_removal(EventIndex index) const {
 
   const StoredKey* const key = record_.changed_by(index);
   if (key != nullptr && removal.sent_at() < sent_at(record_.event(key->set.event))) {
+    // A check that the client made before such a delete cannot have seen this later key.
+    const history::Message* const command = command_behind(record_, index);
+    const bool names_no_token =
+        command != nullptr && (name_of(*command) == "DEL" || name_of(*command) == "UNLINK");
     deleted.remedy =
-        is_blind_write(record_, index)
+        names_no_token || is_blind_write(record_, index)
             ? info(Cause::deleted_by_non_owner).remedy
             : "Use a new token for each attempt, so that a late delete cannot match a later key.";
   } else if (removal.sent_at() == holder_.returned.at && !record_.renewal_at(holder_, removal.at)) {

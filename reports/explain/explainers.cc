@@ -354,9 +354,11 @@ Summary summarize_undisturbed_hold(const Record& record, const Finding& finding)
   if (finding.harmed_call == LockCall::renewal) failure = "failed to extend";
   if (finding.harmed_call == LockCall::reentry) failure = "failed to reenter";
   if (finding.harmed_call == LockCall::release) failure = "failed to release";
+  // A fault may have hit the holder earlier in the lease, and ended before the call began.
+  const std::string_view spared = finding.harmed_call == LockCall::hold ? "it" : "that call";
   return {fmt::format(
-      "At {} {} {} {}, although no fault had disturbed it{}", seconds(finding.overlap.end),
-      record.actor(finding.first_actor), failure, lock_name(record, finding),
+      "At {} {} {} {}, although no fault had disturbed {}{}", seconds(finding.overlap.end),
+      record.actor(finding.first_actor), failure, lock_name(record, finding), spared,
       error_clause(record,
                    last_event_of(record, finding, Kind::renewal_failed, Kind::release_returned)))};
 }

@@ -42,6 +42,28 @@ def test_keys_that_two_callers_set_at_once_with_one_token_show_a_shared_token():
     assert not bugs("set-nx-px")
 
 
+# The first release in the process of A sends GET, and its DEL then arrives at 3.5 s, during A's next lease.
+LATE_DEL = [{"delay": ["A", "n1"], "by": "3s", "for": "5ms", "on": {"client": "A", "point": "protocol_step"}}]
+
+
+def test_late_delete_belongs_to_the_caller_that_was_releasing():
+    clients = {"A": works("1.5s", "2.5s"), "B": {"process": "A", "steps": turn()}, "C": turn("3.6s")}
+    assert run({"protocol": "get-then-del"}, clients=clients, faults=LATE_DEL).bugs == {"deleted-by-non-owner"}
+
+
+def test_new_tokens_are_no_remedy_for_a_late_delete_without_a_token():
+    clients = {"A": turn() + works("1.5s", "1.9s"), "C": turn("3.6s")}
+    result = run({"protocol": "get-then-del"}, clients=clients, faults=LATE_DEL)
+    assert_bug(result, "deleted-by-owner-in-release", "delete only its key, in one script")
+    assert "Use a new token" not in result.text
+
+
+def test_failed_release_does_not_deny_an_earlier_fault_in_the_lease():
+    clients = {"A": works("1.5s", "2.5s"), "B": {"process": "A", "steps": turn()}}
+    result = run({"protocol": "get-then-del"}, clients=clients, faults=LATE_DEL)
+    assert "failed to release job, although no fault had disturbed that call" in result.text
+
+
 @pytest.mark.long
 def test_acquire_that_reuses_its_old_key():
     result = search(driver("hard_to_explain", design="reuses_old_key"), "--faults error --max-faults 1")

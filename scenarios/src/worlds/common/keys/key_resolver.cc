@@ -327,8 +327,9 @@ class KeyResolver {
   bool is_from_neighbour(const Entry& entry, const Event& write) {
     const history::LockSetup& lock = *locks_.at(entry.lock);
     if (!entry.timed || lock.watchdog || write.at < entry.lease_from + lock.ttl ||
-        extending_.contains(entry.grant))
+        extending_.contains(entry.grant)) {
       return false;
+    }
     return by_owner(write, entry).call() == Call::lease &&
            by_sender(write, entry.lock, Call::acquire).call() == Call::acquire;
   }
@@ -395,14 +396,16 @@ class KeyResolver {
       if (by_contender && expire_by_lease(id, member, write)) return;
     }
 
-    // The release of another client in the owner's process may be what removed a holder's key.
+    // The release of another client in the owner's process may be what removed a holder's key. If
+    // it was delayed, it may have been sent before the owner asked for the lock.
     Event command = by_sender(write, entry.lock, Call::release);
     if (own) {
       const Event owners = by_owner(write, entry);
       const bool is_winning =
           owners.call() == Call::acquire && winners_.contains({entry.grant, entry.token});
       const bool needs_key = owners.call() == Call::lease || is_winning;
-      if (!needs_key || command.call() != Call::release) command = owners;
+      const bool predates_key = owners.grant != entry.grant && owners.call() != Call::release;
+      if (!(needs_key || predates_key) || command.call() != Call::release) command = owners;
     }
 
     entry.withdrawn = own;
