@@ -199,8 +199,9 @@ Diagnosis diagnose_access(const Record& record, const Finding& finding) {
 
   const bool overlapped = earlier->acquired && earlier->section.end > later->returned.at;
   const bool may_share = earlier->setup->permits > 1 || (earlier->reads && later->reads);
-  if (overlapped && !may_share)
+  if (overlapped && !may_share) {
     return diagnose_overlap(record, {earlier, later}, later->returned.at);
+  }
   if (finding.check == Check::runs_once && earlier->lock == later->lock &&
       earlier->release_called.before(later->returned)) {
     return {Cause::early_unlock};

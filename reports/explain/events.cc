@@ -310,8 +310,9 @@ std::string describe(const History& history, const Event& event) {
 
 std::string describe(const Record& record, const Event& event) {
   std::string text = describe(record.history, event);
-  if (!event.is(Kind::acquire_returned, Kind::write_sent, Kind::read_sent, Kind::access_executed))
+  if (!event.is(Kind::acquire_returned, Kind::write_sent, Kind::read_sent, Kind::access_executed)) {
     return text;
+  }
   const std::string full = "token " + token_number(event.fencing_token());
   const std::size_t at = text.rfind(full);
   return at == text.npos

@@ -82,8 +82,9 @@ Summary summarize_key_left_behind(const Record& record, const check::Finding& fi
   }
 
   // A key that a server drops may live on as a copy.
-  if (key->removed.happened() && record.event(key->removed.event).is(Kind::key_dropped))
+  if (key->removed.happened() && record.event(key->removed.event).is(Kind::key_dropped)) {
     return summary;
+  }
   if (key->removed.happened()) {
     summary.details = {"the key was removed at " + seconds(key->removed.at)};
   } else if (!record.has_ttl(*key)) {

@@ -227,8 +227,9 @@ Excuse data_loss(const Run& run, Interval time) {
 Excuse wrong_clock(const Run& run, Nanos at, Nanos tolerance) {
   ClockErrors errors;
   for (const Fault& fault : run.faults) {
-    if (fault.size != 0 && (fault.node != 0 || is_involved(run, fault, at)))
+    if (fault.size != 0 && (fault.node != 0 || is_involved(run, fault, at))) {
       errors.add(fault, {0, at});
+    }
   }
   return errors.above(tolerance);
 }
@@ -249,8 +250,9 @@ bool has_wall_clock_jumped(const Run& run, const Turn* harmed, Nanos at) {
   for (const Fault& fault : run.faults) {
     if (!fault.is(Type::step) || fault.node != 0 || fault.begin > at) continue;
     totals[fault.process] += std::abs(static_cast<double>(fault.size));
-    if (totals[fault.process] > check::kSchedulingDelay && is_involved(run, fault, at, harmed))
+    if (totals[fault.process] > check::kSchedulingDelay && is_involved(run, fault, at, harmed)) {
       return true;
+    }
   }
   return false;
 }

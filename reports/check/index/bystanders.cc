@@ -22,8 +22,9 @@ bool follows_replicas(const history::History& history, const std::set<ActorId>& 
   std::map<std::pair<ActorId, NodeId>, Link> links;
   for (const history::Message& command : history.messages) {
     if (command.is_reply || !processes.contains(command.client) ||
-        command.text.starts_with("CLIENT"))
+        command.text.starts_with("CLIENT")) {
       continue;
+    }
     Link& link = links[{command.client, command.node}];
     const bool is_ready_check = link == Link::opening && command.text == "INFO";
     if (!is_ready_check && asks_about_replicas(command)) return true;

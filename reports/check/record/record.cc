@@ -18,8 +18,9 @@ Record::Record(const history::History& from)
         e.disrupts_process() || e.changes_topology() || e.changes_clock() ||
         e.is(Kind::process_started, Kind::fault_fired, Kind::fault_ended, Kind::hosts_separated);
     if (changes_state) index_state_change(i);
-    if (e.is(Kind::acquire_returned) && e.fencing_token() > 0)
+    if (e.is(Kind::acquire_returned) && e.fencing_token() > 0) {
       fencing_tokens_.insert(e.fencing_token());
+    }
   }
 }
 
@@ -66,8 +67,9 @@ std::string Record::key_of(const Grant& grant, history::ActorId owner) const {
 std::string Record::fencing_text(std::int64_t token) const {
   constexpr std::int64_t kLongest = 999'999;  // A reader can compare six digits at a glance.
   const auto found = fencing_tokens_.find(token);
-  if (found == fencing_tokens_.end() || *fencing_tokens_.rbegin() <= kLongest)
+  if (found == fencing_tokens_.end() || *fencing_tokens_.rbegin() <= kLongest) {
     return std::to_string(token);
+  }
   return "#" + std::to_string(1 + std::distance(fencing_tokens_.begin(), found));
 }
 

@@ -39,8 +39,9 @@ std::optional<model::Scenario> contended_run(const model::Scenario& lock_file, D
   for (int permit = 0; permit < lock_file.lock.permits; ++permit) {
     const std::string name = unused_name(lock_file, clients, "A");
     clients.push_back({.name = name, .steps = {take(ttl), timed_step(work, held), give_back}});
-    if (has_crash)
+    if (has_crash) {
       faults.push_back({.effect = model::Crash{}, .target = name, .when = {.at = Ms(held)}});
+    }
   }
   clients.push_back({.name = unused_name(lock_file, clients, "B"),
                      .steps = {timed_step(sleep, ttl / 20), take(ttl / 5), give_back,

@@ -396,8 +396,9 @@ void make_names_unique(std::vector<Subject>& subjects) {
       const std::string start =
           report::file_name(path.replace_extension().string(), kLongestOutputName);
       name = start;
-      for (int number = 2; !taken.insert(name).second; ++number)
+      for (int number = 2; !taken.insert(name).second; ++number) {
         name = fmt::format("{}_{}", start, number);
+      }
     }
     if (titles.count(subject.scenario.name) > 1) subject.scenario.name = name;
   }

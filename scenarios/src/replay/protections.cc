@@ -48,8 +48,9 @@ constexpr auto kProtections = std::to_array<Protection>({
 
 // Returns true if the lock has a watchdog, or one that a setting turns on.
 bool can_have_watchdog(const Scenario& scenario) {
-  if (const model::Protocol* const protocol = scenario.lock.protocol())
+  if (const model::Protocol* const protocol = scenario.lock.protocol()) {
     return !protocol->renew.empty();
+  }
   const model::DriverSpec* const driver = scenario.lock.driver();
   return driver == nullptr || scenario.lock.options.watchdog ||
          external::describe(scenario, *driver).watchdog;
@@ -95,8 +96,9 @@ std::string remedy_for_unused_lock(const Scenario& scenario, std::uint64_t seed,
     protocol->every = ttl / 3;
   }
   if (!validate_options("key", lock.options, lock.nodes.size()).empty() ||
-      !external::drivers_accept(fixed))
+      !external::drivers_accept(fixed)) {
     return "";
+  }
 
   const std::uint32_t grants = simulated::SimRun(scenario).run(seed).grants;
   const auto fails = [&](const history::History& history, const check::CheckResult& result) {

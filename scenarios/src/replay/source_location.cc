@@ -143,8 +143,9 @@ report::SourceLocation find_in_driver(const model::DriverSpec& driver, check::Lo
   std::istringstream lines(model::read_text_file(driver.file).value_or(""));
   Frame frame{driver.file, 1, ""};
   for (std::string line; std::getline(lines, line); ++frame.line) {
-    if (RE2::PartialMatch(line, function, &frame.function))
+    if (RE2::PartialMatch(line, function, &frame.function)) {
       return describe_location({frame}, driver);
+    }
   }
   return {};
 }
@@ -214,8 +215,9 @@ void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
     run.location = locate_command(scenario, run, run.explanation.command);
   }
   const check::Finding& finding = run.explanation.finding;
-  if (run.location.stack.empty() && finding.is_bug())
+  if (run.location.stack.empty() && finding.is_bug()) {
     run.location = locate_harmed_call(scenario, run);
+  }
   show_stuck_lock(scenario, run);
   if (run.location.is_background && finding.is(check::Cause::extended_by_non_owner) &&
       finding.call == check::LockCall::acquire && scenario.lock.options.watchdog) {

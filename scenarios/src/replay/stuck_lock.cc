@@ -82,8 +82,9 @@ class StuckLock {
     }
 
     std::erase_if(keys, [&](const auto& key) { return key.node != node; });
-    if (keys.empty())
+    if (keys.empty()) {
       add(Row::Kind::command, server + " has no key, so no key blocks the lock there");
+    }
     std::ranges::stable_sort(keys, std::greater(), [&](const simulated::ServerKey& key) {
       return std::tuple(report::contains(waiter_.setup->keys, key.name) || key.name == lock_,
                         is_polled(key), key.name.find(lock_) != std::string::npos);
@@ -143,12 +144,14 @@ class StuckLock {
   // Returns the acquire whose key the diagnosis blames, or else the one behind `write` if it
   // has crashed or nobody has held the lock, or else the last holder. May return null.
   const report::Grant* find_owner(const history::Message* write) const {
-    if (finding_.grant != 0 && finding_.grant != waiter_.index)
+    if (finding_.grant != 0 && finding_.grant != waiter_.index) {
       return &record_.grants[finding_.grant];
+    }
     const report::Grant* writer = write == nullptr ? nullptr : sent(*write).grant;
     if (writer != nullptr && !writer->acquired &&
-        writer->time_of(writer->returned, INT64_MAX) >= at_)
+        writer->time_of(writer->returned, INT64_MAX) >= at_) {
       writer = nullptr;
+    }
     if (writer != nullptr && writer->crashed.happened()) return writer;
     for (const check::GrantIndex one :
          record_.of_lock[waiter_.lock].acquired | std::views::reverse) {
@@ -162,11 +165,13 @@ class StuckLock {
     const std::string name = record_.actor(owner.actor);
     if (!is_past(owner.release_called)) {
       std::string text = name + " has not released it";
-      if (is_past(owner.crashed))
+      if (is_past(owner.crashed)) {
         text = fmt::format("{}'s process crashed at {}, before any release", name,
                            report::seconds(owner.crashed.at));
-      if (is_past(owner.returned) && !owner.acquired)
+      }
+      if (is_past(owner.returned) && !owner.acquired) {
         text = name + "'s acquire failed, so it had nothing to release";
+      }
       return add(Row::Kind::command, text);
     }
 

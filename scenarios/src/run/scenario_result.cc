@@ -66,10 +66,12 @@ void explain_settings(const model::Scenario& scenario, const RunPlan& plan,
   for (report::ViolationRun& run : result.traces) {
     if (run.check_result.verdict != check::RunVerdict::no_violation) continue;
     std::string& sentence = run.explanation.sentence;
-    if (plan.always_test_fixes || is_fast_to_replay(run.history, false))
+    if (plan.always_test_fixes || is_fast_to_replay(run.history, false)) {
       sentence += replay::what_saved_run(scenario, run.seed);
-    if (!result.unused_remedy.empty())
+    }
+    if (!result.unused_remedy.empty()) {
       sentence += " But the lock was unused for long. " + result.unused_remedy;
+    }
     run.explanation.summary.headline = sentence;
   }
 }

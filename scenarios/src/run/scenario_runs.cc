@@ -133,8 +133,9 @@ void count_checks(const model::Scenario& scenario, const history::History& histo
     } else if (result[check].state == State::violated) {
       count.violated = 1;
       count.first_violated_seed = seed;
-      if (engine::is_unexpected(scenario, result, check, findings))
+      if (engine::is_unexpected(scenario, result, check, findings)) {
         count.first_unexpected_seed = seed;
+      }
     } else {
       count.not_checked = 1;
       count.first_not_checked_seed = seed;

@@ -58,8 +58,9 @@ std::vector<model::ParseError> check_survives(const plan::Subject& subject) {
     } else if (one.size && !row->has_size) {
       problem = "has no size; write true";
     }
-    if (!problem.empty())
+    if (!problem.empty()) {
       errors.push_back({one.origin, fmt::format("\"{}\" {}", one.row, problem)});
+    }
   }
   return errors;
 }

@@ -136,8 +136,9 @@ class RowMeter {
     if (scenario && (is_bisecting_ || size == required_)) scenario->sleeping_waiters.reset();
     Observation seen = scenario ? observe(stage_, *scenario, seed, size) : Observation();
     if (scenario) scenario->sleeping_waiters.reset();
-    if (seen.has_skipped_polls && would_change_row(seen))
+    if (seen.has_skipped_polls && would_change_row(seen)) {
       seen = observe(stage_, *scenario, seed, size);
+    }
     result_.has_cut_runs |= !seen.is_complete;
     const auto witness = std::make_shared<const Witness>(
         Witness{std::move(scenario).value_or(model::Scenario()), seed, std::move(seen)});
@@ -363,8 +364,9 @@ class RowMeter {
     const Phase phase = experiment.onset.phase;
     // Only a call that the fault has hit can leave something behind for the next one.
     if ((phase & (kInAcquire | kBeforeRelease | kInRelease)) != 0) experiment.later_jobs = 1;
-    if (phase == kAfterRace)
+    if (phase == kAfterRace) {
       experiment.rivals = {{.arrival = Stage::kStart, .job = experiment.job}};
+    }
     if (phase == kBetweenJobs) experiment.earlier_jobs = 1;
     experiment.waits = phase != kAfterRace && phase != kBetweenJobs;
     is_close_ = false;

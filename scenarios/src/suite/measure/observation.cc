@@ -107,8 +107,9 @@ void add_rivals(const Stage& stage, const Record& record, Duration size, Observa
     if (holder.section.end <= fault) continue;
     add_rivals_at_losses(stage, record, holder, seen.rivals_at_losses);
     add_before(holder.section.end);
-    if (!seen.rival_for_minority)
+    if (!seen.rival_for_minority) {
       seen.rival_for_minority = rival_for_minority(stage, record, holder);
+    }
   }
   if (const auto late = first_late_command(record, size)) add_before(*late);
 }

@@ -103,8 +103,9 @@ std::string render_search_page(const std::vector<TestResult>& results) {
     fields["coverage"] += render_coverage(one.result, kTextColumns);
     fields["sites"] += site_table(one);
     fields["verdicts"] += verdict_lines(one, is_single);
-    if (one.table)
+    if (one.table) {
       fields["tables"] += report::html("{}{}", table_card(one), failing_row_cards(one));
+    }
 
     for (const ExplainedExample& example : one.findings) {
       const char* const folded = example.finding.is_limit() ? "limits" : "passing";

@@ -78,8 +78,9 @@ std::string render_caveats(const SearchResult& result, TextLayout layout) {
   if (result.totals.ttl_margin > 0) {
     text += layout.row("TTL", run::ttl_margin_text(result.totals.ttl_margin));
   }
-  for (const std::string& warning : result.totals.version_warnings)
+  for (const std::string& warning : result.totals.version_warnings) {
     text += layout.row("warning", warning);
+  }
 
   if (result.unfinished == 0) return text;
   return text +
@@ -287,8 +288,9 @@ std::string render_tables(const std::vector<TestResult>& results, std::size_t co
 
     std::string notes = layout.paragraph(changed_settings_text(*one.table));
     for (const std::string& note : table_notes(one)) notes += layout.paragraph(note);
-    if (!notes.empty())
+    if (!notes.empty()) {
       text += "\n" + (of_file.empty() ? "" : layout.paragraph(one.file + ":")) + notes;
+    }
   }
   return text;
 }
