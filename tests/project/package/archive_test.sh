@@ -43,7 +43,7 @@ echo "== the starter is red at its faulty line"
 cd "$work/project"
 holdfast new mylock --driver "$language"
 status=0
-holdfast test --budget 25runs >log || status=$?
+holdfast test --fail-fast >log || status=$?
 cat log
 [ "$status" = 1 ]
 grep -q "$driver:[0-9]* in .*unlock" log
