@@ -276,7 +276,7 @@ void read_lease_event(const Event& event, const Grant& grant, Turn& turn) {
     turn.needs_release = !event.is_candidate();
   }
 
-  // A negative validity_end() means that the clock is frozen. Assume one TTL from now.
+  // A stopped client clock never reaches the deadline, which is then negative. Assume one TTL.
   if (event.is(valid_until) && grant.claim != history::Claim::until_lost) {
     turn.deadline = event.validity_end() < 0 ? at + turn.ttl : limited(event.validity_end());
     if (at <= turn.acquire.end) turn.first_deadline = turn.deadline;

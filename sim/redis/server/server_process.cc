@@ -15,7 +15,7 @@ void ServerProcess::reset(const ServerOptions& options, Duration wall_now) {
   second_phase_ = {};
   if (!predates_run()) return;
 
-  // A multiple of every default period: 100 ms, 1 s, 10 s, and 30 s for the writeback of the OS.
+  // Give the timers a random phase. Each default period divides 30 s: 100 ms, 1 s, 10 s and 30 s.
   constexpr std::uint64_t kCommonPeriodUs = 30'000'000;
   timer_origin_ -= std::chrono::microseconds(random_.below(kCommonPeriodUs));
   // A wall-clock second begins at the same time on all servers, so all use one random stream.
