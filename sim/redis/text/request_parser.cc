@@ -136,8 +136,8 @@ RequestParser::Step RequestParser::read_bulk(const ClientLimits& limits) {
     if (limits.unauthenticated && bulk_length_ > kMaxUnauthenticatedBulkLength) {
       return malformed("unauthenticated bulk length");
     }
-    constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max() - 2;
-    reserved_size_ = std::max(reserved_size_, std::min(bulk_length_, kMax) + 2);
+    constexpr std::int64_t kLimit = std::numeric_limits<std::int64_t>::max() - 2;
+    reserved_size_ = std::max(reserved_size_, std::min(bulk_length_, kLimit) + 2);
   }
 
   // Wait for the data and its CRLF.
