@@ -36,7 +36,7 @@ std::string expand_range(std::string_view range, std::vector<std::string>& value
   const std::string_view last = rest.substr(0, rest.find(':'));
   const bool has_step = last != rest;
 
-  // The start decides whether all three parts are durations or numbers.
+  // In FIRST..LAST:STEP, all three are durations if FIRST is one, and otherwise numbers.
   const bool is_duration = model::parse_duration(first).has_value();
   const auto from = parse_amount(first, is_duration);
   const auto to = parse_amount(last, is_duration);

@@ -188,7 +188,7 @@ std::vector<ParseError> warnings_of(const Scenario& scenario) {
   std::vector<ParseError> warnings;
   if (scenario.application) return warnings;
   const LockSpec& lock = scenario.lock;
-  // Without unlimited renewals the first lease expires, so acquiring again may be intentional.
+  // A holder that acquires again blocks for ever only if its first lease never expires.
   if (lock.options.watchdog && !lock.options.max_hold && !lock.reentrant && lock.permits == 1) {
     for (const ClientSpec& client : scenario.clients) warn_of_self_deadlock(client, warnings);
   }
