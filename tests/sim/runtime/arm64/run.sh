@@ -19,7 +19,7 @@ cross_compile() {
     -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_SYSROOT="$root" \
     -DCMAKE_C_COMPILER=aarch64-linux-gnu-gcc -DCMAKE_CXX_COMPILER=aarch64-linux-gnu-g++ \
     -DCMAKE_FIND_ROOT_PATH_MODE_{INCLUDE,LIBRARY,PACKAGE}=ONLY -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER
-  quietly cmake --build "$work/build" --target holdfast holdfast_{lock_driver,probe_driver,deny_call}
+  quietly cmake --build "$work/build" --target holdfast holdfast_{probe_driver,deny_call}
 }
 
 # The host compiles the Go drivers and Python's library, because the emulator is far slower. Java
@@ -30,7 +30,7 @@ pack_files() {
   cp "$here/init" "$guest"
   cp "$work"/build/{holdfast,holdfast-runtime} "$here/fingerprints_test.py" "$guest/holdfast"
   cp --parents tests/sim/runtime/runtime_test.py tests/support/harness/*.py "$guest/holdfast"
-  cp "$work"/build/tests/sim/runtime/holdfast_{lock_driver,probe_driver,deny_call} "$guest/holdfast/tests/sim/runtime"
+  cp "$work"/build/tests/sim/runtime/holdfast_{probe_driver,deny_call} "$guest/holdfast/tests/sim/runtime"
   git ls-files -z --cached --others --exclude-standard scenarios ':!*CMakeLists.txt' |
     xargs -0 cp --parents -t "$guest/holdfast/share/holdfast"
   XDG_DATA_HOME=$guest/root/.local/share GOARCH=arm64 npm_config_cpu=arm64 \
@@ -59,7 +59,8 @@ boot() {  # Linux version, processor, suites of init...
 install_missing g++-aarch64-linux-gnu qemu-system-arm cpio
 bash "$here/root.sh" "$work" linux-image-cloud-arm64 linux-image-6.12-cloud-arm64 \
   base-files busybox coreutils dash python3 python3-{async-timeout,pytest} nodejs default-jdk-headless \
-  lib{boost-context,boost-program-options,dw,fmt,gmock,hiredis,lua5.1-0,md,re2,seccomp,uv1}-dev nlohmann-json3-dev
+  lib{boost-context,boost-program-options,dw,fmt,gmock,hiredis,lua5.1-0,md,re2,seccomp,utf8proc,uv1}-dev \
+  nlohmann-json3-dev
 cross_compile
 pack_files
 
