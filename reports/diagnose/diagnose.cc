@@ -105,16 +105,24 @@ bool acquired_at_once(const Record& record, const Grant& earlier, const Grant& l
 }
 
 // Returns the second of two equal commands with which these callers wrote the key, or kNoEvent.
+// Returns kNoEvent too if their process also stored another token: the equal commands may then be
+// two attempts of one caller.
 EventIndex find_repeated_write(const Record& record, const Grant& earlier, const Grant& last) {
   std::set<std::pair<NodeId, std::string>> written;
+  std::set<history::TokenId> tokens;
+  EventIndex repeated = kNoEvent;
   for (EventIndex i = std::min(earlier.called.event, last.called.event); i < last.returned.event;
        ++i) {
     const Event& e = record.event(i);
     if (!e.is(Kind::key_set) || !record.same_process(e.actor, last.actor)) continue;
+    if (record.lock_of(e.resource) != last.lock) continue;
+
+    tokens.insert(e.token);
     const history::Message* const command = command_behind(record, i);
-    if (command != nullptr && !written.emplace(e.node, command->text).second) return i;
+    const bool is_repeated = command != nullptr && !written.emplace(e.node, command->text).second;
+    if (is_repeated && repeated == kNoEvent) repeated = i;
   }
-  return kNoEvent;
+  return tokens.size() == 1 ? repeated : kNoEvent;
 }
 
 // Returns the earliest mistake, or else the best excuse, of the holders that overlapped at `at`.

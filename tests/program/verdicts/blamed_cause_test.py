@@ -3,8 +3,8 @@
 import re
 
 import pytest
-from harness.locks import (assert_bug, assert_label, assert_separates, driver, flawed, home_made, judge, run, search,
-                           turn, works)
+from harness.locks import (assert_bug, assert_label, assert_separates, driver, explain_split_vote, flawed, home_made,
+                           judge, run, search, turn, works)
 from harness.program import LOCKS, assert_golden, read_json
 
 
@@ -40,6 +40,17 @@ def test_keys_that_two_callers_set_at_once_with_one_token_show_a_shared_token():
 
     assert bugs("constant-value") == {"shared-token"}
     assert not bugs("set-nx-px")
+
+
+def test_equal_writes_of_two_callers_show_a_shared_token():
+    clients = {"A": turn(), "B": {"process": "A", "steps": turn()}}
+    assert run(driver("hard_to_explain", design="reenters_per_process"), clients=clients).bugs == {"shared-token"}
+
+
+@pytest.mark.parametrize("reports_token", [pytest.param(False, marks=pytest.mark.long), True])
+def test_retry_with_the_same_token_is_no_shared_token(reports_token):  # rslock 0.2.2
+    bugs = {bug for seed in range(1, 5) for bug in explain_split_vote(seed, reports_token=reports_token).bugs}
+    assert bugs and "shared-token" not in bugs
 
 
 # The first release in the process of A sends GET, and its DEL then arrives at 3.5 s, during A's next lease.

@@ -76,6 +76,18 @@ def explain(lock, **keys):
     return judge("run --seeds 1 --explain", lock, **keys)
 
 
+def explain_split_vote(seed, **options):
+    """Lets two callers of one process ask three masters at once, and holds the replies back until the keys have expired.
+
+    In most seeds, each caller gets a vote. The winner then enters late, and so does the loser with its next attempt.
+    """
+    last_vote = {"client": "A", "point": "command_sent", "command": "acquire SET", "nth": 6}
+    faults = [{"partition": ["A", master], "mode": "buffer", "direction": "to_client", "on": last_vote, "for": "2.6s"}
+              for master in THREE_MASTERS]
+    return judge(f"run --seed {seed} --seeds 1 --explain", driver("unchecked_redlock", **options) | {"retry": "20ms"},
+                 servers=THREE_MASTERS, clients={"A": turn(), "B": {"process": "A", "steps": turn()}}, faults=faults)
+
+
 def search(lock, options="--max-faults 0", **keys):
     """Searches until the first bug. Prefer `run`: even without faults, a search has hundreds of runs."""
     return judge(f"test --fail-fast {options}", lock, **keys)
