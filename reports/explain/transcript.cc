@@ -236,6 +236,7 @@ class Transcriber {
     ShownCall* call = nullptr;
     // An event has a subject, and a command has servers if there are several.
     std::vector<std::string> servers = {};
+    std::string command = {};  // With its arguments, but without its outcome.
     bool may_repeat = true;  // False if it creates or deletes a key, which must stay in its place.
     std::size_t count = 1;
     Nanos last = 0;
@@ -399,6 +400,7 @@ class Transcriber {
     if (call.begin != kNoEvent && time_of(call.begin) == command.sent) entry.order = call.begin;
     if (std::ranges::count(record_.history.setup.nodes, false, &history::NodeSetup::guarded) > 1) {
       entry.servers = {node};
+      entry.command = entry.row.text;
     }
 
     entry.may_repeat = std::ranges::none_of(sent.events, [&](EventIndex i) {
@@ -473,7 +475,7 @@ class Transcriber {
       const auto twin = std::find_if(merged.rbegin(), merged.rend(), [&](const Entry& one) {
         return one.row.at + check::kTransit < entry.row.at ||
                (one.call == entry.call && !one.servers.empty() && !entry.servers.empty() &&
-                !contains(one.servers, entry.servers[0]) &&
+                !contains(one.servers, entry.servers[0]) && one.command == entry.command &&
                 one.row.is_faulty == entry.row.is_faulty &&
                 shape_of(record_, one.row.text) == shape_of(record_, entry.row.text));
       });

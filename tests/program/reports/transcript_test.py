@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from harness.locks import assert_bug, assert_label, driver, explain, home_made, run, search, turn, works
+from harness.locks import assert_bug, assert_label, driver, explain, explain_split_vote, home_made, run, search, turn, works
 from harness.program import LOCKS
 
 DRIVER = LOCKS / "hard_to_explain.py"
@@ -35,6 +35,17 @@ def test_run_says_which_callers_share_a_process():
     assert result.bugs == {"shared-token"}
     assert re.search(r"run \w and \w are callers in the same process", result.text)
     assert '"owner": "process"' in result.text
+
+
+@pytest.mark.long
+def test_servers_share_a_row_only_if_they_got_the_same_token():
+    runs = [explain_split_vote(seed, reports_token=True) for seed in range(1, 5)]
+    transcripts = [result.paragraph("^run$") for result in runs if result.bugs]
+    assert transcripts
+    for transcript in transcripts:
+        first_attempts = re.findall(r"0\.\d+ s +(n\d.*): SET job (\S+)", transcript)
+        votes = {(master, token) for masters, token in first_attempts for master in re.findall(r"n\d", masters)}
+        assert len(votes) == 6  # Each of the two tokens went to each master.
 
 
 def test_long_silence_is_shown():
