@@ -56,7 +56,7 @@ Safety safety_of(const ScenarioResult& scenario) {
 
   // A bug is never safe, whichever property it harms.
   for (const ViolationRun& run : scenario.violations) {
-    if (std::ranges::count(run.labels, Label::bug, &check::LabelledCause::label) > 0) {
+    if (std::ranges::count(run.labels, check::Label::bug, &check::LabelledCause::label) > 0) {
       return Safety::at_risk;
     }
   }

@@ -8,6 +8,7 @@
 namespace holdfast::report {
 namespace {
 
+using check::Cause;
 using check::Check;
 using check::Finding;
 
