@@ -340,7 +340,7 @@ elif [ -n "$pattern" ]; then
 fi
 
 # shellcheck disable=SC2086
-install_missing $program_packages git iproute2 libgtest-dev libgmock-dev prometheus-cpp-dev \
+install_missing $program_packages git iproute2 openssl libgtest-dev libgmock-dev prometheus-cpp-dev \
   python3-jsonschema python3-redis python3-pytest{,-xdist,-timeout,-rerunfailures} procps
 install_without_service nutcracker nutcracker
 failed=()

@@ -47,7 +47,8 @@ def test_equal_writes_of_two_callers_show_a_shared_token():
     assert run(driver("hard_to_explain", design="reenters_per_process"), clients=clients).bugs == {"shared-token"}
 
 
-@pytest.mark.parametrize("reports_token", [pytest.param(False, marks=pytest.mark.long), True])
+@pytest.mark.long
+@pytest.mark.parametrize("reports_token", [False, True])
 def test_retry_with_the_same_token_is_no_shared_token(reports_token):  # rslock 0.2.2
     bugs = {bug for seed in range(1, 5) for bug in explain_split_vote(seed, reports_token=reports_token).bugs}
     assert bugs and "shared-token" not in bugs

@@ -1,5 +1,6 @@
 """Waiters that get the lock late or never."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -95,9 +96,10 @@ def test_expect_must_name_the_bug_whatever_the_faults_are(more):
 
 
 def why_stuck(result):
+    """Returns the end of the run's transcript. Cuts times to 10 ms, because newer versions of redis-py connect more slowly."""
     rows = result.scenarios[0]["violations"][0]["explanation"]["run"]["rows"]
     text = "\n".join(f"{row['text']} {row.get('line', '')}" for row in rows)
-    return text[text.index("Why "):]
+    return re.sub(r"(\.\d\d)\d s", r"\1 s", text[text.index("Why "):])
 
 
 def test_report_shows_the_blocking_key_and_its_last_write():
