@@ -163,7 +163,7 @@ struct ScenarioResult {
   bool met = false;
   bool is_fenced = false;  // It has guarded resources, and they all check fencing tokens.
   bool starved =
-      false;  // A client starved in a run without a violation, or the lock was unused for minutes.
+      false;  // A client starved in a run without a violation, or the lock was blocked for minutes.
   bool has_warning = false;  // `verdict_text` must be shown even after a pass.
   // True if a signal ended the scenario early. It then counts as neither passed nor failed.
   bool interrupted = false;
@@ -171,10 +171,10 @@ struct ScenarioResult {
   std::vector<std::string> unnamed_bugs = {};  // The titles of the bugs that fail the scenario.
   // If "expect" is the only thing that is not met: a value that would be met, as JSON.
   std::string fitting_expect = {};
-  // The largest Measurement::unused of the runs, or 0 if it is negligible.
-  history::Nanos unused = 0;
-  bool is_unused_too_long = false;  // It exceeds "max_unused". `replay` then shows that run.
-  std::string unused_remedy = {};   // A tested change that shortens `unused`, if that is too long.
+  // The largest Measurement::blocked of the runs, or 0 if it is negligible.
+  history::Nanos blocked = 0;
+  bool is_blocked_too_long = false;  // It exceeds "max_blocked". `replay` then shows that run.
+  std::string blocked_remedy = {};  // A tested change that shortens `blocked`, if that is too long.
   std::string vacuous_reason = {};
   // Set if `vacuous_reason` is about an entry of `requires`.
   std::string unmet_requirement = {};

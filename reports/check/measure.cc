@@ -211,9 +211,9 @@ std::vector<Demand> list_demands(const CheckContext& context, const std::set<Gra
 }
 
 // Finds the longest time for which a caller wanted a lock that nobody held.
-class UnusedTime {
+class BlockedTime {
  public:
-  explicit UnusedTime(const CheckContext& context)
+  explicit BlockedTime(const CheckContext& context)
       : context_(context),
         hindrances_(context),
         rejected_(list_rejected_grants(context)),
@@ -279,9 +279,9 @@ class UnusedTime {
     const bool outlasts_demand = free.end == demand.time.end && !recovers;
     if (outlasts_demand && length > longest_stall(lock.ttl, lock.poll)) length = kForEver;
 
-    if (length <= longest.unused) return;
-    longest.unused = length;
-    longest.unused_from = free.begin;
+    if (length <= longest.blocked) return;
+    longest.blocked = length;
+    longest.blocked_from = free.begin;
     longest.waiter = demand.caller;
   }
 
@@ -341,7 +341,7 @@ void measure(CheckContext& context) {
   Measurement& measured = context.result.measured;
   const bool two_holders = context.result[Check::mutual_exclusion].state == State::violated;
   measured = {.two_holders = two_holders, .data = measure_data(context, two_holders)};
-  UnusedTime(context).measure(measured);
+  BlockedTime(context).measure(measured);
 }
 
 }  // namespace holdfast::check

@@ -30,9 +30,9 @@ struct Measurement {
   // held it, or the resource rejected all accesses of its holder. Time in which a fault was in
   // progress does not count, unless a failover got around that fault. The value is kForEver if it
   // exceeded longest_stall(), and nobody got the lock again before the run ended.
-  history::Nanos unused = 0;
-  history::Nanos unused_from = 0;  // When that time began.
-  history::ActorId waiter = 0;     // The caller. 0 if `unused` is 0.
+  history::Nanos blocked = 0;
+  history::Nanos blocked_from = 0;  // When that time began.
+  history::ActorId waiter = 0;      // The caller. 0 if `blocked` is 0.
 };
 
 }  // namespace holdfast::check

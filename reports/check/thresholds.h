@@ -102,10 +102,10 @@ constexpr Nanos slowest_handover(Nanos ttl, Nanos retry) {
   return std::max({ttl / 2, kPolls * retry, kBackgroundGrace});
 }
 
-// Returns the change in Measurement::unused that means nothing. Correct locks moved by up to a
+// Returns the change in Measurement::blocked that means nothing. Correct locks moved by up to a
 // fifth of the TTL when their settings changed. The mistakes that we measured cost 0.6 TTLs or
 // more.
-constexpr Nanos negligible_unused_time(Nanos ttl) { return ttl / 4; }
+constexpr Nanos negligible_blocked_time(Nanos ttl) { return ttl / 4; }
 
 // Returns true if an acquire that failed after `took` left much of its `wait` unused. A library may
 // count its attempts instead of the time, round its wait down to whole seconds at both ends, or

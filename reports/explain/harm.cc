@@ -42,20 +42,20 @@ std::string_view name(check::DataState data) {
   return kNames.at(static_cast<std::size_t>(data));
 }
 
-std::string unused_text(history::Nanos unused) {
+std::string blocked_text(history::Nanos blocked) {
   constexpr double kHour = 3'600e9;
-  if (unused == check::kForEver) return "for ever";
-  const double hours = static_cast<double>(unused) / kHour;
-  return hours < 1 ? span(unused) : fmt::format("{:.1f} hours", hours);
+  if (blocked == check::kForEver) return "for ever";
+  const double hours = static_cast<double>(blocked) / kHour;
+  return hours < 1 ? span(blocked) : fmt::format("{:.1f} hours", hours);
 }
 
-std::string unused_sentence(const history::History& history, const check::Measurement& measured) {
+std::string blocked_sentence(const history::History& history, const check::Measurement& measured) {
   if (measured.waiter == 0) return "";
-  const std::string length = measured.unused == check::kForEver
+  const std::string length = measured.blocked == check::kForEver
                                  ? "until the run ended"
-                                 : "for " + unused_text(measured.unused);
-  return fmt::format("From {} on, the lock was unused {} while {} wanted it.",
-                     seconds(measured.unused_from), length, history.actors[measured.waiter]);
+                                 : "for " + blocked_text(measured.blocked);
+  return fmt::format("From {} on, the lock was blocked {} while {} wanted it.",
+                     seconds(measured.blocked_from), length, history.actors[measured.waiter]);
 }
 
 }  // namespace holdfast::report

@@ -17,10 +17,10 @@ bool is_semaphore(const ViolationRun& run);
 
 // Returns "not tested", "safe", "protected" or "damaged".
 std::string_view name(check::DataState data);
-// Formats Measurement::unused: "5.1 s" or "for ever".
-std::string unused_text(history::Nanos unused);
-// Returns a sentence such as "From 2.004 s on, the lock was unused for 5.1 s while B wanted it."
-// Returns "" if no caller had to wait for an unused lock.
-std::string unused_sentence(const history::History& history, const check::Measurement& measured);
+// Formats Measurement::blocked: "5.1 s" or "for ever".
+std::string blocked_text(history::Nanos blocked);
+// Returns a sentence such as "From 2.004 s on, the lock was blocked for 5.1 s while B wanted it."
+// Returns "" if no caller had to wait for a blocked lock.
+std::string blocked_sentence(const history::History& history, const check::Measurement& measured);
 
 }  // namespace holdfast::report

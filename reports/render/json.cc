@@ -52,8 +52,8 @@ OrderedJson check_result_json(const History& h, const check::CheckResult& check_
   json["measured"] = {
       {"two_holders", measured.two_holders},
       {"data", name(measured.data)},
-      {"unused_ns",
-       measured.unused == check::kForEver ? OrderedJson() : OrderedJson(measured.unused)}};
+      {"blocked_ns",
+       measured.blocked == check::kForEver ? OrderedJson() : OrderedJson(measured.blocked)}};
   json["findings"] = OrderedJson::object();
   for (std::size_t i = 0; i < check::kChecks; ++i) {
     const check::Status& status = check_result.statuses[i];
@@ -227,7 +227,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   json["met"] = s.met;
   if (s.is_fenced) json["fenced"] = true;
   if (s.starved) json["starved"] = true;
-  if (!s.unused_remedy.empty()) json["remedy"] = s.unused_remedy;
+  if (!s.blocked_remedy.empty()) json["remedy"] = s.blocked_remedy;
   json["interrupted"] = s.interrupted;
   json["expectation"] = s.expectation_text;
   json["verdict"] = s.verdict_text;

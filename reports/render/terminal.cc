@@ -27,7 +27,7 @@ std::string short_verdict(const ScenarioResult& scenario) {
     if (!count.met) unmet.push_back(count.check);
     if (count.expected == "holds") unexpected.push_back(count.check);
   }
-  if (scenario.is_unused_too_long && unmet.empty()) return "the lock was unused for too long";
+  if (scenario.is_blocked_too_long && unmet.empty()) return "the lock was blocked for too long";
   if (violated.empty()) {
     if (scenario.checked == 0) return "not checked";
     if (scenario.met) return scenario.starved ? "unavailable, data intact" : "no violation";
@@ -74,8 +74,8 @@ std::string failure_rows(const ScenarioResult& scenario, bool is_alone, std::siz
                          std::ranges::any_of(scenario.checks, [](const CheckCount& count) {
                            return !count.met && count.expected != "holds";
                          });
-  if (scenario.is_unused_too_long) {
-    out += row("what:", R"(The lock was unused for longer than "max_unused".)") +
+  if (scenario.is_blocked_too_long) {
+    out += row("what:", R"(The lock was blocked for longer than "max_blocked".)") +
            replay(scenario.replay);
     if (!is_worse) return out;
   }
@@ -143,10 +143,11 @@ std::string render_details(const Report& report, bool colour, std::size_t column
     if (std::getline(verdict, line)) out += detail_row("result:", line, columns);
     while (std::getline(verdict, line)) out += "  | " + escape_terminal(line) + "\n";
 
-    if (scenario.unused > 0) {
-      const std::string unused = unused_text(scenario.unused) + ", while a caller wanted the lock";
-      out += detail_row("unused:", unused, columns) +
-             detail_row("remedy:", scenario.unused_remedy, columns);
+    if (scenario.blocked > 0) {
+      const std::string blocked =
+          blocked_text(scenario.blocked) + ", while a caller wanted the lock";
+      out += detail_row("blocked:", blocked, columns) +
+             detail_row("remedy:", scenario.blocked_remedy, columns);
     }
     if (!scenario.met && !scenario.interrupted) out += failure_rows(scenario, single, columns);
     for (const ViolationRun& run : scenario.violations) {

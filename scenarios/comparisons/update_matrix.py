@@ -16,7 +16,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 PAGE = HERE.parent / "docs/matrix.md"
 MARKER = "<!-- scenarios/comparisons/update_matrix.py generates the rest of this page. -->\n"
 SIZED_ROWS = ["long work", "pause", "network delay", "outage", "server clock", "client clock"]
-LONG_UNUSED = 45  # Seconds. Any lock can leave a key for its TTL of 30 s, and a client may need time to reconnect.
+LONG_BLOCKED = 45  # Seconds. Any lock can leave a key for its TTL of 30 s, and a client may need time to reconnect.
 
 
 def test_locks(program, out):
@@ -34,8 +34,8 @@ def tolerance(row):
     return "all" if row["one_holder"] else f"{row['tolerance'] or 0:g}"
 
 
-def unused(row):
-    return "until the end" if row["unused"] is None else f"{row['unused']:g} s"
+def blocked(row):
+    return "until the end" if row["blocked"] is None else f"{row['blocked']:g} s"
 
 
 def two_holders(rows):
@@ -46,8 +46,8 @@ def two_holders(rows):
 
 
 def long_blocks(rows):
-    return ", ".join(f"{name} ({unused(row)})" for name, row in rows.items()
-                     if row["tested"] and (row["unused"] is None or row["unused"] > LONG_UNUSED))
+    return ", ".join(f"{name} ({blocked(row)})" for name, row in rows.items()
+                     if row["tested"] and (row["blocked"] is None or row["blocked"] > LONG_BLOCKED))
 
 
 def table(title, head, lines):
@@ -77,7 +77,7 @@ def render(searches):
         locks.append([name, file["description"], versions, "yes" if "cancel" in rows else "no"])
 
     return (table("Tolerances in seconds", ["Lock", "Watchdog", *SIZED_ROWS], tolerances)
-            + table("Other faults", ["Lock", "Masters", "Two holders after", f"Unused for over {LONG_UNUSED} s after"], failures)
+            + table("Other faults", ["Lock", "Masters", "Two holders after", f"Blocked for over {LONG_BLOCKED} s after"], failures)
             + table("The locks", ["Lock", "What it is", "Versions", "Tested with cancel"], locks))
 
 

@@ -167,7 +167,7 @@ def write_baseline(lock_file, result):
         holders = {"one_holder": row["one_holder"]}
         if row["tolerance"] is not None:
             holders["tried" if row["one_holder"] else "one_holder"] = duration(row["tolerance"])
-        return holders | {"data": row["data"], "unused": duration(row["unused"])}
+        return holders | {"data": row["data"], "blocked": duration(row["blocked"])}
 
     rows = {row["row"]: cells(row) for row in result.table if row["tested"] and result.is_complete}
     if not rows:  # The search was incomplete.

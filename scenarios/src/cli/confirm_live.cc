@@ -97,7 +97,7 @@ bool confirm_evidence(suite::CellEvidence& evidence, Duration retry) {
     return std::ranges::any_of(evidence.columns, [&](suite::Column column) {
       if (column == suite::Column::holders) return one.two_holders && !other.two_holders;
       if (column == suite::Column::data) return one.data > other.data;
-      return suite::is_unused_longer(Duration(one.unused), Duration(other.unused), retry);
+      return suite::is_blocked_longer(Duration(one.blocked), Duration(other.blocked), retry);
     });
   };
 

@@ -151,8 +151,8 @@ std::vector<ScenarioFailure> judge_scenario(const Scenario& scenario, history::W
       failures.push_back({.reason = Reason::wrong_cause, .cause = cause});
     }
   }
-  if (scenario.max_unused && Duration(tally.unused) > *scenario.max_unused) {
-    failures.push_back({Reason::unused_too_long});
+  if (scenario.max_blocked && Duration(tally.blocked) > *scenario.max_blocked) {
+    failures.push_back({Reason::blocked_too_long});
   }
   if (!tally.uncaught_control.empty()) failures.push_back({Reason::uncaught_control});
   return failures;

@@ -8,7 +8,7 @@
 //      table misses its limit, or with --strict. That limit is the file's requirement, or else the
 //      baseline. In CI, a table without any limit fails too.
 //   3. A scenario also fails if something that it expects did not occur, or if a run leaves the
-//      lock unused for longer than "max_unused".
+//      lock blocked for longer than "max_blocked".
 //   4. A file fails if its runs tested nothing. So does a scenario with too few runs that went as
 //      it intends, and a test that did not finish its plan, as with a small --budget.
 //   5. A sweep counts violations, and they do not fail it. If the user has passed --target, it
@@ -61,7 +61,7 @@ struct ScenarioFailure {
     rarely_checked,    //
     wrong_cause,       // `cause` occurred more or less often than "expect" says.
     uncaught_control,  // A negative control did not violate what it must.
-    unused_too_long,   // A run exceeded "max_unused".
+    blocked_too_long,  // A run exceeded "max_blocked".
   };
   Reason reason = Reason::environment;
   std::optional<check::Check> check = {};

@@ -73,9 +73,9 @@ void Tally::add(const Tally& other) {
   add_by_key(promoted_with_key, other.promoted_with_key);
   add_by_key(random_faults, other.random_faults);
 
-  if (other.unused > unused || (other.unused == unused && other.unused_seed < unused_seed)) {
-    unused = other.unused;
-    unused_seed = other.unused_seed;
+  if (other.blocked > blocked || (other.blocked == blocked && other.blocked_seed < blocked_seed)) {
+    blocked = other.blocked;
+    blocked_seed = other.blocked_seed;
   }
   kernel_events += other.kernel_events;
   fingerprints += other.fingerprints;

@@ -68,8 +68,8 @@ struct Tally {
   // By index (from 0) of an optional fault: it took effect.
   std::map<std::size_t, std::uint64_t> random_faults = {};
 
-  history::Nanos unused = 0;      // The largest Measurement::unused.
-  std::uint64_t unused_seed = 0;  // The lowest seed that had it, unless it is 0.
+  history::Nanos blocked = 0;      // The largest Measurement::blocked.
+  std::uint64_t blocked_seed = 0;  // The lowest seed that had it, unless it is 0.
   std::uint64_t kernel_events = 0;
   std::uint64_t fingerprints = 0;  // A hash of all runs.
   double seconds = 0;              // The wall-clock time. Adding shards adds their times.

@@ -15,7 +15,7 @@ const ObjectKeys scenario{"scenario",
                            "live_scale",  "finding",         "accept",
                            "app",         "services",        "lock_file",
                            "load",        "recorded_faults", "work",
-                           "survives",    "max_unused"},
+                           "survives",    "max_blocked"},
                           {"servers"}};
 const ObjectKeys finding{"finding", "the finding", {"file", "set", "cause"}, {"file"}};
 const ObjectKeys server{

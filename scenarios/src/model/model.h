@@ -542,9 +542,9 @@ struct Scenario {
   std::vector<Accepted> accepted = {};
   std::optional<Duration> work = {};  // How long the user's job holds the lock.
   std::vector<Requirement> survives = {};
-  std::optional<Duration> max_unused = {};  // The limit for check::Measurement::unused.
-  bool has_recorded_faults = false;         // The file's "recorded_faults".
-  bool checks_handover = false;             // Set by commands that look for weaknesses.
+  std::optional<Duration> max_blocked = {};  // The limit for check::Measurement::blocked.
+  bool has_recorded_faults = false;          // The file's "recorded_faults".
+  bool checks_handover = false;              // Set by commands that look for weaknesses.
   std::optional<SleepingWaiters> sleeping_waiters = {};  // No file can set this.
   double min_checked = 0.9;               // The fraction of runs that must be checked.
   std::uint64_t seeds = 1000;             // The default --seeds for simulated runs.

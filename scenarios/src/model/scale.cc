@@ -127,7 +127,7 @@ Scenario scaled(const Scenario& scenario, double scale) {
   for (FaultSpec& fault : result.faults) scale_fault(fault, scale);
   if (result.cluster) scale_in_place(result.cluster->node_timeout, scale);
   scale_in_place(result.until, scale);
-  scale_in_place(result.max_unused, scale);
+  scale_in_place(result.max_blocked, scale);
   return result;
 }
 

@@ -163,7 +163,7 @@ void keep_shared_keys(Subject& subject, Json document) {
   document.erase("abort_on_loss");
   for (const char* key :
        {"$schema", "source", "worlds", "live_scale", "min_checked", "recorded_faults", "finding",
-        "accept", "work", "survives", "max_unused"}) {
+        "accept", "work", "survives", "max_blocked"}) {
     document.erase(key);
   }
   if (!subject.scenario.application) document.erase("clients");

@@ -77,7 +77,7 @@ std::string what_saved_run(const Scenario& scenario, std::uint64_t seed) {
   return text;
 }
 
-std::string remedy_for_unused_lock(const Scenario& scenario, std::uint64_t seed, Duration limit) {
+std::string remedy_for_blocked_lock(const Scenario& scenario, std::uint64_t seed, Duration limit) {
   // 30 s is the usual TTL of libraries with a watchdog. Half of the limit is left for the retries.
   const Duration ttl = std::chrono::floor<std::chrono::seconds>(
       std::min<Duration>(std::chrono::seconds(30), limit / 2));
@@ -103,7 +103,7 @@ std::string remedy_for_unused_lock(const Scenario& scenario, std::uint64_t seed,
   const std::uint32_t grants = simulated::SimRun(scenario).run(seed).grants;
   const auto fails = [&](const history::History& history, const check::CheckResult& result) {
     const bool is_finished = result.verdict >= check::RunVerdict::vacuous;
-    return !is_finished || Duration(result.measured.unused) > limit ||
+    return !is_finished || Duration(result.measured.blocked) > limit ||
            result.grants < (history.setup.seed == seed ? grants : 1);
   };
   constexpr std::uint64_t kSeeds = 6;  // As many as confirm a fix for a violation, at the least.

@@ -107,10 +107,10 @@ std::string too_few_runs_text(const Scenario& scenario, const Tally& tally) {
                     tally.out_of_budget, grouped(scenario.max_events));
 }
 
-std::string unused_too_long_text(const Scenario& scenario, const Tally& tally) {
-  return fmt::format(R"(the lock was unused for {} (seed {}), but "max_unused" is {})",
-                     tally.unused == check::kForEver ? "ever" : report::seconds(tally.unused),
-                     tally.unused_seed, model::display_duration(*scenario.max_unused));
+std::string blocked_too_long_text(const Scenario& scenario, const Tally& tally) {
+  return fmt::format(R"(the lock was blocked for {} (seed {}), but "max_blocked" is {})",
+                     tally.blocked == check::kForEver ? "ever" : report::seconds(tally.blocked),
+                     tally.blocked_seed, model::display_duration(*scenario.max_blocked));
 }
 
 // Returns all reasons for which the scenario fails, or "".
@@ -136,8 +136,8 @@ std::string failures_text(const Scenario& scenario, const Tally& tally,
       case uncaught_control:
         clauses.push_back(tally.uncaught_control);
         break;
-      case unused_too_long:
-        clauses.push_back(unused_too_long_text(scenario, tally));
+      case blocked_too_long:
+        clauses.push_back(blocked_too_long_text(scenario, tally));
         break;
       case unnamed_bug:
         mismatches.add(Mismatch::bug, fmt::format("seed {}", *count.first_unnamed_bug_seed), check);
@@ -271,8 +271,8 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
   result.kernel_events = tally.kernel_events;
   result.vacuous_reason = tally.vacuous_reason;
   result.unmet_requirement = tally.unmet_requirement;
-  if (tally.unused > check::negligible_unused_time(scenario.lock.options.ttl.count())) {
-    result.unused = tally.unused;
+  if (tally.blocked > check::negligible_blocked_time(scenario.lock.options.ttl.count())) {
+    result.blocked = tally.blocked;
   }
 
   result.expectation_text = expectation_text(scenario);
@@ -281,24 +281,25 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
     result.checks.push_back(count_of(scenario, check, tally, failures));
   }
   result.met = failures.empty();
-  result.is_unused_too_long = std::ranges::count(failures, ScenarioFailure::Reason::unused_too_long,
-                                                 &ScenarioFailure::reason) > 0;
+  result.is_blocked_too_long =
+      std::ranges::count(failures, ScenarioFailure::Reason::blocked_too_long,
+                         &ScenarioFailure::reason) > 0;
   result.not_met_reason = failures_text(scenario, tally, failures);
   result.unnamed_bugs.assign(tally.unnamed_bugs.begin(), tally.unnamed_bugs.end());
   if (!result.met) result.fitting_expect = fitting_expect(scenario, world, tally);
-  const bool is_blocked =
-      Duration(tally.unused) > longest_unused_time(scenario) && tally.unused != check::kForEver;
-  result.starved = is_blocked || (tally.runs_violated == 0 && !tally.starved.empty());
-  if (is_blocked) result.unused = tally.unused;
+  const bool is_unavailable =
+      Duration(tally.blocked) > longest_blocked_time(scenario) && tally.blocked != check::kForEver;
+  result.starved = is_unavailable || (tally.runs_violated == 0 && !tally.starved.empty());
+  if (is_unavailable) result.blocked = tally.blocked;
   result.verdict_text = verdict_text(scenario, result, tally);
   result.has_warning = !tally.totals.version_warnings.empty();
   return result;
 }
 
-Duration longest_unused_time(const model::Scenario& scenario) {
+Duration longest_blocked_time(const model::Scenario& scenario) {
   const LockOptions& lock = scenario.lock.options;
   const Duration intended = scenario.lock.is_left_to_expire ? lock.ttl : lock.min_hold;
-  return scenario.max_unused.value_or(intended + Duration(check::kLongestRecovery));
+  return scenario.max_blocked.value_or(intended + Duration(check::kLongestRecovery));
 }
 
 }  // namespace holdfast::run

@@ -14,7 +14,7 @@ report::ScenarioResult conclude(const model::Scenario& scenario, history::World 
                                 std::uint64_t first_seed, const engine::Tally& tally);
 
 // Returns for how long callers may be refused a lock that nobody uses, before it counts as
-// unavailable. Without "max_unused", that is as long as any client gets to recover from a fault.
-Duration longest_unused_time(const model::Scenario& scenario);
+// unavailable. Without "max_blocked", that is as long as any client gets to recover from a fault.
+Duration longest_blocked_time(const model::Scenario& scenario);
 
 }  // namespace holdfast::run

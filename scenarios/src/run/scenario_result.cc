@@ -54,13 +54,13 @@ std::string first_setback(const history::History& history) {
   return failure;
 }
 
-// Says what has kept a traced run safe, and what would keep the lock from being unused for long.
+// Says what has kept a traced run safe, and what would keep the lock from being blocked for long.
 void explain_settings(const model::Scenario& scenario, const RunPlan& plan,
                       const engine::Tally& tally, report::ScenarioResult& result) {
-  const Duration limit = longest_unused_time(scenario);
-  if (result.violations.empty() && Duration(tally.unused) > limit &&
+  const Duration limit = longest_blocked_time(scenario);
+  if (result.violations.empty() && Duration(tally.blocked) > limit &&
       (plan.always_test_fixes || !uses_drivers(scenario))) {
-    result.unused_remedy = replay::remedy_for_unused_lock(scenario, tally.unused_seed, limit);
+    result.blocked_remedy = replay::remedy_for_blocked_lock(scenario, tally.blocked_seed, limit);
   }
 
   for (report::ViolationRun& run : result.traces) {
@@ -69,8 +69,8 @@ void explain_settings(const model::Scenario& scenario, const RunPlan& plan,
     if (plan.always_test_fixes || is_fast_to_replay(run.history, false)) {
       sentence += replay::what_saved_run(scenario, run.seed);
     }
-    if (!result.unused_remedy.empty()) {
-      sentence += " But the lock was unused for long. " + result.unused_remedy;
+    if (!result.blocked_remedy.empty()) {
+      sentence += " But the lock was blocked for long. " + result.blocked_remedy;
     }
     run.explanation.summary.headline = sentence;
   }
@@ -184,7 +184,8 @@ report::ScenarioResult conclude_with_controls(const model::Scenario& scenario, h
   }
 
   report::ScenarioResult result = conclude(scenario, world, plan.first_seed, tally);
-  if (result.is_unused_too_long) result.replay = plan.rerun_command(tally.unused_seed) + " --trace";
+  if (result.is_blocked_too_long)
+    result.replay = plan.rerun_command(tally.blocked_seed) + " --trace";
   if (!is_complete) mark_interrupted(result);
   for (const model::NegativeControl& control : scenario.negative_controls) {
     if (!runs_controls || !result.met || control.set.empty()) continue;

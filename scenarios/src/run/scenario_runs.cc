@@ -161,8 +161,8 @@ engine::Tally tally_run(const model::Scenario& scenario, const history::History&
                         const check::CheckResult& result) {
   engine::Tally run{
       .totals = engine::Totals::of_run(history, result),
-      .unused = result.measured.unused,
-      .unused_seed = history.setup.seed,
+      .blocked = result.measured.blocked,
+      .blocked_seed = history.setup.seed,
       .kernel_events = history.kernel_events,
       .fingerprints = history.fingerprint * 0x9e3779b97f4a7c15ULL + history.setup.seed};
 

@@ -89,10 +89,10 @@ std::string row_text(Row row, const std::optional<Figures>& figures) {
   std::string holders = Json(figures->has_one_holder).dump();
   if (info(row).has_size) holders = figures->has_one_holder ? R"(true, "tried": )" + size : size;
 
-  const std::string unused =
-      figures->unused == kForEver ? kForEverText : model::duration_literal(figures->unused);
-  return fmt::format(R"({{ "one_holder": {}, "data": "{}", "unused": "{}" }})", holders,
-                     name(figures->data), unused);
+  const std::string blocked =
+      figures->blocked == kForEver ? kForEverText : model::duration_literal(figures->blocked);
+  return fmt::format(R"({{ "one_holder": {}, "data": "{}", "blocked": "{}" }})", holders,
+                     name(figures->data), blocked);
 }
 
 // Returns a member of the file's top-level object, with one line for each pair of name and JSON.
@@ -117,12 +117,12 @@ const std::vector<model::Member>& members_of(model::Fields& fields, const char* 
 std::optional<Figures> read_row(const RowInfo& row, const model::Value& value,
                                 model::Errors& errors) {
   static const model::ObjectKeys keys{
-      "", "a row", {"one_holder", "tried", "data", "unused"}, {"one_holder", "data", "unused"}};
+      "", "a row", {"one_holder", "tried", "data", "blocked"}, {"one_holder", "data", "blocked"}};
   static const model::EnumNames<Data> states{kDataNames[0], kDataNames[1], kDataNames[2],
                                              kDataNames[3], kDataNames[4]};
   if (value.text == kNotTested) return std::nullopt;
 
-  Figures figures{.has_one_holder = false, .unused = kForEver};
+  Figures figures{.has_one_holder = false, .blocked = kForEver};
   model::Fields fields(value, keys, errors);
   if (row.has_size && !fields.has("tried")) {
     fields.read("one_holder", figures.tolerance, model::LowerBound::zero);
@@ -131,8 +131,8 @@ std::optional<Figures> read_row(const RowInfo& row, const model::Value& value,
     fields.read("tried", figures.tolerance, model::LowerBound::above_zero);
   }
   fields.read("data", figures.data, states);
-  if (fields.has("unused") && fields.find("unused")->text != kForEverText) {
-    fields.read("unused", figures.unused, model::LowerBound::zero);
+  if (fields.has("blocked") && fields.find("blocked")->text != kForEverText) {
+    fields.read("blocked", figures.blocked, model::LowerBound::zero);
   }
   return figures;
 }
@@ -159,8 +159,8 @@ ByColumn<Change> changes_between(const Figures& before, const Figures& now, Dura
 
   ByColumn<Change> changes;
   changes[Column::holders] = change_by(tolerates_less);
-  changes[Column::unused] = change_by([retry](const Figures& one, const Figures& other) {
-    return is_unused_longer(one.unused, other.unused, retry);
+  changes[Column::blocked] = change_by([retry](const Figures& one, const Figures& other) {
+    return is_blocked_longer(one.blocked, other.blocked, retry);
   });
   if (!before.has_one_holder && !now.has_one_holder) {
     changes[Column::data] = change_by(protects_less);
@@ -261,7 +261,7 @@ std::variant<Baseline, model::ParseError> parse_baseline(const std::string& text
   return first;
 }
 
-bool is_unused_longer(Duration now, Duration before, Duration retry) {
+bool is_blocked_longer(Duration now, Duration before, Duration retry) {
   if (before == kForEver) return false;
   // Rounding can make two times that are nearly equal differ by one step.
   return now > before + before / 10 + std::max<Duration>(check::kPolls * retry, Ms(100));

@@ -17,7 +17,7 @@ struct Baseline {
   // These map names such as "lock.fencing" or "Holdfast" to JSON text. They only explain a change.
   std::map<std::string, std::string> settings = {}, versions = {};
   Duration work{};                                  // The job's length.
-  Duration retry{};                                 // See is_unused_longer().
+  Duration retry{};                                 // See is_blocked_longer().
   std::map<Row, std::optional<Figures>> rows = {};  // A row that was not tested has no figures.
 };
 
@@ -32,9 +32,10 @@ std::string baseline_text(const Baseline& baseline);
 std::variant<Baseline, model::ParseError> parse_baseline(const std::string& text,
                                                          const std::string& file);
 
-// Returns true if the unused time `now` exceeds `before` by more than the measurement's resolution.
-// That is a few of a waiter's `retry` delays, plus a tenth for the timers of servers and clients.
-bool is_unused_longer(Duration now, Duration before, Duration retry);
+// Returns true if the blocked time `now` exceeds `before` by more than the measurement's
+// resolution. That is a few of a waiter's `retry` delays, plus a tenth for the timers of servers
+// and clients.
+bool is_blocked_longer(Duration now, Duration before, Duration retry);
 
 // Marks how each cell of the subject's table differs from the baseline. A cell or a row that is no
 // longer tested is worse. Adds the rows that the table has lost, unless it is filtered.

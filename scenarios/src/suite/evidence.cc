@@ -81,18 +81,18 @@ CellEvidence evidence_of(const plan::Subject& subject, const TableRow& row,
                          const WitnessPtr& witness, const std::vector<Column>& columns) {
   const auto shows = [&](Column column) { return std::ranges::count(columns, column) > 0; };
   std::string name = row.name();
-  if (!shows(Column::data)) name += shows(Column::holders) ? " holders" : " unused";
+  if (!shows(Column::data)) name += shows(Column::holders) ? " holders" : " blocked";
 
   const model::Scenario scenario = with_check_for_damage(*witness);
   const check::Measurement& measured = witness->seen.measured;
   CellEvidence evidence{report::file_name(name),
                         columns,
                         {},
-                        replay::record_run(scenario, witness->seed, measured.unused_from)};
+                        replay::record_run(scenario, witness->seed, measured.blocked_from)};
 
   report::ViolationRun& run = evidence.run;
   std::string& headline = run.explanation.summary.headline;
-  run.is_trace = !witness->seen.has_harm() || columns == std::vector{Column::unused};
+  run.is_trace = !witness->seen.has_harm() || columns == std::vector{Column::blocked};
   if (!run.is_trace) {
     run.explanation = report::explain(run.history, run.check_result, damage_in(run.check_result));
     replay::add_labels(scenario, run);
@@ -100,8 +100,8 @@ CellEvidence evidence_of(const plan::Subject& subject, const TableRow& row,
   } else if (witness == row.measured.unfinished_job) {
     headline = unfinished_sentence(witness->seen);
   } else {
-    headline = report::unused_sentence(run.history, measured);
-    if (headline.empty()) headline = "No caller had to wait for an unused lock.";
+    headline = report::blocked_sentence(run.history, measured);
+    if (headline.empty()) headline = "No caller had to wait for a blocked lock.";
   }
   evidence.text = scenario_text(subject, scenario, info(row.id), evidence);
   return evidence;
@@ -126,10 +126,10 @@ std::vector<CellEvidence> evidence_for(const plan::Subject& subject, const Table
 }
 
 std::string harm_text(const check::Measurement& measured) {
-  return fmt::format("{}, data {}, lock unused {}{}",
+  return fmt::format("{}, data {}, lock blocked {}{}",
                      measured.two_holders ? "two holders" : "one holder",
-                     report::name(measured.data), measured.unused == check::kForEver ? "" : "for ",
-                     report::unused_text(measured.unused));
+                     report::name(measured.data), measured.blocked == check::kForEver ? "" : "for ",
+                     report::blocked_text(measured.blocked));
 }
 
 }  // namespace holdfast::suite

@@ -12,7 +12,7 @@ namespace holdfast::suite {
 // SimRun::run().
 std::vector<CellEvidence> evidence_for(const plan::Subject& subject, const TableRow& row);
 
-// Describes one run: "two holders, data protected, lock unused for 216 ms".
+// Describes one run: "two holders, data protected, lock blocked for 216 ms".
 std::string harm_text(const check::Measurement& measured);
 
 }  // namespace holdfast::suite

@@ -13,7 +13,7 @@ std::optional<Table> make_table(const plan::Subject& subject, Job job, const std
   Table table{.job = job,
               .ttl = scenario.lock.options.ttl,
               .retry = scenario.lock.options.retry,
-              .max_unused = scenario.max_unused,
+              .max_blocked = scenario.max_blocked,
               .is_semaphore = scenario.lock.permits > 1,
               .is_filtered = options.filter.removes_planned_trials() || !only.empty()};
 

@@ -82,10 +82,10 @@ std::optional<TableRow> judged_row(const Meter& meter, Row id, const plan::Fault
     row.compliance[Column::holders] = row.compliance[Column::data] =
         compliance_of(is_known && is_survived(row, *figures, *row.survives));
   }
-  if (file.max_unused) {
-    row.compliance[Column::unused] = compliance_of(
-        is_known &&
-        Duration(row.measured.witnesses[Column::unused]->seen.measured.unused) <= *file.max_unused);
+  if (file.max_blocked) {
+    row.compliance[Column::blocked] = compliance_of(
+        is_known && Duration(row.measured.witnesses[Column::blocked]->seen.measured.blocked) <=
+                        *file.max_blocked);
   }
   if (id == Row::no_fault && !fits_job(row.measured)) {
     row.compliance[Column::holders] = Compliance::missed;

@@ -2,7 +2,7 @@
 //
 // - Without a fault, the job finishes and has one holder. Every file requires this.
 // - The lock survives each fault in "survives": it has one holder, or fencing protects the data.
-// - No fault leaves the lock unused for longer than "max_unused".
+// - No fault leaves the lock blocked for longer than "max_blocked".
 #pragma once
 
 #include <optional>
@@ -13,7 +13,7 @@
 namespace holdfast::suite {
 
 inline bool states_requirement(const model::Scenario& lock_file) {
-  return !lock_file.survives.empty() || lock_file.max_unused;
+  return !lock_file.survives.empty() || lock_file.max_blocked;
 }
 
 // Returns the rows that apply to the lock and its servers. Throws like SimRun::run().

@@ -34,7 +34,7 @@ class Candidates {
     for (const TableRow& row : table.rows) {
       if (!row.measured.figures) continue;
       if (row.misses(Column::holders)) add_for_overlap(row);
-      if (row.misses(Column::unused)) add_for_unused_time(row);
+      if (row.misses(Column::blocked)) add_for_blocked_time(row);
     }
   }
 
@@ -72,12 +72,12 @@ class Candidates {
     add(needs_promotion(row.id) ? both(wait(), stop) : stop);
   }
 
-  void add_for_unused_time(const TableRow& row) {
-    const Duration limit = table_.max_unused.value();
+  void add_for_blocked_time(const TableRow& row) {
+    const Duration limit = table_.max_blocked.value();
     if (lock_.retry > limit / 4) add(duration_setting("/lock/retry", limit / 10));
 
     // A tenth of the limit is left for the luck of the next measurement.
-    const Duration excess = row.measured.figures->unused - limit * 9 / 10;
+    const Duration excess = row.measured.figures->blocked - limit * 9 / 10;
     if (excess < lock_.ttl) {
       add(duration_setting("/lock/ttl", lock_.ttl - excess));
       add(both(duration_setting("/lock/ttl", lock_.ttl - excess), watchdog()));
@@ -168,7 +168,7 @@ std::vector<TableRow*> rows_fixed_by(const plan::Subject& changed, Table& table)
 
   const model::Scenario& file = changed.scenario;
   const auto is_broken = [&](const RowInfo& row) {
-    const bool is_required = row.id == Row::no_fault || file.max_unused ||
+    const bool is_required = row.id == Row::no_fault || file.max_blocked ||
                              std::ranges::count(file.survives, row.name, &model::Requirement::row);
     return is_required && !judged.contains(row.id) && judge(row.id).misses_requirement();
   };

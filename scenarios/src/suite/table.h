@@ -16,7 +16,7 @@ namespace holdfast::suite {
 
 // A run that shows one or more cells of a row.
 struct CellEvidence {
-  std::string name = {};             // A file name without a suffix: "pause-unused".
+  std::string name = {};             // A file name without a suffix: "pause-blocked".
   std::vector<Column> columns = {};  // The cells that it shows.
   std::string text = {};             // A scenario file that repeats the run.
   report::ViolationRun run = {};
@@ -53,7 +53,7 @@ struct TableRow {
   bool is_partial() const { return measured.is_filtered || measured.has_cut_runs; }
   Change change() const { return std::ranges::max(changes.values); }
   bool misses(Column column) const { return compliance[column] == Compliance::missed; }
-  bool misses_requirement() const { return misses(Column::holders) || misses(Column::unused); }
+  bool misses_requirement() const { return misses(Column::holders) || misses(Column::blocked); }
   // Return true if the cell, or any cell, is worse than the baseline and has no other limit.
   bool regresses(Column column) const;
   bool regresses() const;
@@ -63,7 +63,7 @@ struct TableRow {
 struct Table {
   Job job = {};
   Duration ttl{}, retry{};
-  std::optional<Duration> max_unused = {};  // The file's.
+  std::optional<Duration> max_blocked = {};  // The file's.
   bool is_semaphore = false;
   bool is_filtered = false;         // The user has asked for only some faults or rows.
   std::vector<TableRow> rows = {};  // Only those that apply to the lock and its servers.

@@ -46,7 +46,7 @@ std::vector<std::string> table_failures(const TestResult& search) {
     reasons.push_back("worse than the baseline in " + report::listed(worse_rows(search)));
   }
   if (search.lacks_limits()) {
-    reasons.emplace_back(R"(in CI, a lock file needs a baseline, "survives" or "max_unused")");
+    reasons.emplace_back(R"(in CI, a lock file needs a baseline, "survives" or "max_blocked")");
   }
   return reasons;
 }

@@ -30,7 +30,7 @@ struct TestResult {
   std::map<std::string, std::string> versions = {};  // Of the packages of the lock's driver.
   std::optional<Table> table = {};
   bool updates_baseline = false;  // A worse result then does not fail the test.
-  bool has_requirement = false;   // The file has "survives" or "max_unused".
+  bool has_requirement = false;   // The file has "survives" or "max_blocked".
   bool is_in_ci = false;
 
   std::string why_untested() const;  // Returns "" if the search tested something.

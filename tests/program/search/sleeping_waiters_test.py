@@ -15,12 +15,12 @@ def assert_same_both_ways(test):
         result, rows = test(option), table()
         return ({one["id"] for one in result.findings if one["label"] != "design limit"},
                 {name: [row.get(cell) for cell in ("one_holder", "tolerance", "data", "bug")] for name, row in rows.items()},
-                {name: row.get("unused") for name, row in rows.items()})
+                {name: row.get("blocked") for name, row in rows.items()})
 
-    *sleeping, unused = results("")
-    *exact, exactly_unused = results("--every-poll")
+    *sleeping, blocked = results("")
+    *exact, exactly_blocked = results("--every-poll")
     assert sleeping == exact
-    assert unused == pytest.approx(exactly_unused, abs=0.21)  # The phase of a poll, and the rounding.
+    assert blocked == pytest.approx(exactly_blocked, abs=0.21)  # The phase of a poll, and the rounding.
 
 
 def test_figure_and_its_evidence_come_from_a_run_with_every_poll():
@@ -28,8 +28,8 @@ def test_figure_and_its_evidence_come_from_a_run_with_every_poll():
     judge("test --row=cancel", polling("jitter"))
     row = table()["cancel"]
     evidence = f"run {row['evidence'][-1]} --allow-exec --set"
-    holdfast(evidence, f"max_unused={row['unused']}s")
-    holdfast(evidence, f"max_unused={row['unused'] - 0.1:.1f}s", status=1)
+    holdfast(evidence, f"max_blocked={row['blocked']}s")
+    holdfast(evidence, f"max_blocked={row['blocked'] - 0.1:.1f}s", status=1)
 
 
 @pytest.mark.long

@@ -32,7 +32,7 @@ def edit_baseline(edit):
 
 def test_figure_is_worse_only_beyond_the_resolution_but_every_change_is_shown():
     record(PLAIN)  # A crash blocks for about 10.2 s, and the lock tolerates a pause of almost 5 s.
-    for row, cell, before, status in [("client crash", "unused", 9, 0), ("client crash", "unused", 8, 1),
+    for row, cell, before, status in [("client crash", "blocked", 9, 0), ("client crash", "blocked", 8, 1),
                                       ("pause", "one_holder", 5.2, 0), ("pause", "one_holder", 5.4, 1)]:
         edit_baseline(lambda file: file["rows"][row].update({cell: f"{before}s"}))
         assert f" {before} s -> " in holdfast("test --row", row, status=status).output

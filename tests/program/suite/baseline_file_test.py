@@ -15,7 +15,7 @@ from harness.tables import BASELINE, FENCED, PLAIN, record, with_lock
 def test_update_is_repeatable_and_folders_skip_its_files():
     record(PLAIN)
     recorded = read(BASELINE)
-    assert '\n    "eviction": { "one_holder": false, "data": "damaged", "unused": "' in recorded
+    assert '\n    "eviction": { "one_holder": false, "data": "damaged", "blocked": "' in recorded
     assert_golden("no_worse_result", holdfast("test --update --jobs 3").paragraph("worse"))
     assert read(BASELINE) == recorded
     assert holdfast("list --files .").output == "test mylock.json\n"
@@ -66,8 +66,8 @@ def test_missing_baseline_is_stated_and_fails_in_ci():
         assert "there is no baseline" in read("reports-out/test/" + report)
     assert "<failure" in read("reports-out/test/junit.xml")
 
-    holdfast("test --set max_unused=1m")
-    holdfast("test --set max_unused=1m --max-faults 0", status=1)
+    holdfast("test --set max_blocked=1m")
+    holdfast("test --set max_blocked=1m --max-faults 0", status=1)
     holdfast("test --update")
     holdfast("test")
 
@@ -113,7 +113,7 @@ def test_damaged_baseline_is_one_error():
     recorded = read(BASELINE)
     for text in ["", '["holdfast"]', recorded[:200], "<<<<<<< HEAD\n" + recorded, "[" * 100_000 + recorded,
                  recorded.replace('"damaged"', '"fine"'), recorded.replace('"5s"', '"0s"'), recorded.replace("pause", "nap"),
-                 recorded.replace('"one_holder": true, ', ""), recorded.replace('"unused": "', '"unused": "-'),
+                 recorded.replace('"one_holder": true, ', ""), recorded.replace('"blocked": "', '"blocked": "-'),
                  recorded.replace('"holdfast_baseline": 2', '"holdfast_baseline": 3'),
                  json.dumps(json.loads(recorded) | {"rows": {}})]:
         write(BASELINE, text)

@@ -19,13 +19,13 @@ def test_pause_at_a_command_is_confirmed():
     assert "real Redis confirmed" in search(lock, "--faults pause --confirm-live").text
 
 
-def test_crashed_holder_leaves_the_lock_unused():
+def test_crashed_holder_leaves_the_lock_blocked():
     turn = [{"acquire": "job", "wait": "30s"}, {"work": "100ms"}, {"release": "job"}]
     write("crash.json", with_lock(PLAIN, ttl="4s") | {
         "clients": {"A": turn, "B": [{"sleep": "1s"}, *turn]},
         "faults": [{"crash": "A", "on": {"client": "A", "point": "acquired"}}],
     })
-    assert "unused: " in holdfast("run crash.json --world live").output
+    assert "blocked: " in holdfast("run crash.json --world live").output
 
 
 def test_evidence_is_confirmed():

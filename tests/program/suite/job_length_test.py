@@ -48,7 +48,7 @@ def test_files_without_a_job_share_one():
     write("a.json", PLAIN)
     write("b.json", {"servers": ONE_SERVER, "lock": {"ttl": "10s"}})
     write("c.json", PLAIN | {"work": "8s"})
-    write("d.json", {"servers": ONE_SERVER, "lock": {"ttl": "10s"}, "max_unused": "1m"})
+    write("d.json", {"servers": ONE_SERVER, "lock": {"ttl": "10s"}, "max_blocked": "1m"})
     holdfast("test --row eviction")
     assert jobs() == [5, 5, 8, 30]
 

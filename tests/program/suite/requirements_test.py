@@ -1,4 +1,4 @@
-"""What "survives" and "max_unused" require of the table, and the fixes for a missed requirement."""
+"""What "survives" and "max_blocked" require of the table, and the fixes for a missed requirement."""
 
 import re
 import shlex
@@ -34,7 +34,7 @@ def test_update_cannot_accept_a_missed_requirement():
 
 
 def test_requirement_replaces_the_baseline_as_the_limit():
-    record(FIXED_LEASE | {"survives": {"pause": "10s"}, "max_unused": "1m"})
+    record(FIXED_LEASE | {"survives": {"pause": "10s"}, "max_blocked": "1m"})
     for row, ttl, status in [("pause", "20s", 0), ("pause", "14s", 1), ("server clock", "20s", 1),
                              ("all", "50s", 0), ("client crash", "61s", 1)]:
         holdfast("test --row", row, "--set", f"lock.ttl={ttl}", status=status)
@@ -54,11 +54,11 @@ def test_fixes_are_tested():
     assert_fixed(FIXED_LEASE | {"survives": {"eviction": True}}, "eviction", "lock.fencing")
     assert_fixed(PLAIN | {"survives": {"power loss": True}}, "power loss", "aof_always")
     assert_fixed(FIXED_LEASE | {"servers": REPLICATED, "survives": {"failover": True}}, "failover", "lock.replicas")
-    assert_fixed(FIXED_LEASE | {"max_unused": "4s"}, "client crash", "lock.watchdog")
+    assert_fixed(FIXED_LEASE | {"max_blocked": "4s"}, "client crash", "lock.watchdog")
 
 
 def test_fix_must_not_break_another_requirement():
-    lock = PLAIN | {"work": "5s", "survives": {"pause": "8s"}, "max_unused": "12s"}
+    lock = PLAIN | {"work": "5s", "survives": {"pause": "8s"}, "max_blocked": "12s"}
     assert measure(lock, "pause", status=1)["fix"] == ""
 
 

@@ -27,7 +27,7 @@ def test_fixed_lease_tolerates_its_ttl_minus_the_job():
 def test_crash_blocks_for_longer_if_the_waiter_has_already_backed_off():
     # A waiter tries after 1.5, 3.1, 6.3 and 12.7 s. The key of a crash at 1.5 s expires at 7.5 s.
     lock = {"driver": str(LOCKS / "polling_lock.py"), "options": {"waiter": "backs-off"}, "ttl": "6s", "retry": "100ms"}
-    assert measure({"servers": {"n1": {}}, "lock": lock, "work": "1s"}, "client crash")["unused"] > 11
+    assert measure({"servers": {"n1": {}}, "lock": lock, "work": "1s"}, "client crash")["blocked"] > 11
 
 
 def test_watchdog_tolerates_its_ttl_minus_the_renewal_interval():
@@ -62,7 +62,7 @@ def test_tcp_halves_the_outage_that_a_client_without_a_timeout_tolerates():
 def test_semaphore_is_measured_with_all_permits_in_use():
     semaphore = with_lock(PLAIN, protocol="semaphore", permits=3) | {"work": "2s"}
     assert_tolerates(semaphore, "pause", 8)
-    assert measure(semaphore, "client crash")["unused"] == pytest.approx(10, abs=0.5)
+    assert measure(semaphore, "client crash")["blocked"] == pytest.approx(10, abs=0.5)
 
 
 @pytest.mark.parametrize("fencing, data", [(False, "damaged"), (True, "protected")])
@@ -89,14 +89,14 @@ def test_failover_that_outlasts_the_job_gives_one_holder():
         assert row["one_holder"] == has_one_holder
 
 
-def test_rejected_release_leaves_the_lock_unused_for_a_whole_ttl():
-    assert measure(PLAIN, "outage")["unused"] == pytest.approx(10, abs=0.3)
+def test_rejected_release_leaves_the_lock_blocked_for_a_whole_ttl():
+    assert measure(PLAIN, "outage")["blocked"] == pytest.approx(10, abs=0.3)
 
 
-def test_jobs_that_the_resource_rejects_count_as_unused_time():
+def test_jobs_that_the_resource_rejects_count_as_blocked_time():
     lock = FENCED | {"work": "1s"}
-    assert measure(lock, "eviction")["unused"] < 1
-    assert measure(with_lock(lock, fencing_clock=False), "eviction")["unused"] > 5
+    assert measure(lock, "eviction")["blocked"] < 1
+    assert measure(with_lock(lock, fencing_clock=False), "eviction")["blocked"] > 5
 
 
 def test_bug_in_a_run_of_the_table_fails_the_test():

@@ -22,10 +22,10 @@ def assert_each_cell_is_shown():
         measured[file.name] = trace["check_result"]["measured"]
 
     for name, row in table().items():
-        holders, data, unused = (measured[Path(file).name] for file in row["evidence"])
+        holders, data, blocked = (measured[Path(file).name] for file in row["evidence"])
         assert holders["two_holders"] == (not row["one_holder"])
         assert data["data"] == row["data"]
-        assert unused["unused_ns"] / 1e9 == pytest.approx(row["unused"], abs=0.1)
+        assert blocked["blocked_ns"] / 1e9 == pytest.approx(row["blocked"], abs=0.1)
     for page in re.findall(r'"><a href="([^"]*)"', read("reports-out/test/index.html")):
         assert (Path("reports-out/test") / page).exists()
 

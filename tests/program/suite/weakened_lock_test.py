@@ -92,7 +92,7 @@ def test_much_longer_retry_delay_of_a_polling_lock_fails():
 def test_slower_failover_fails():
     record(PROTECTED)
     assert_worse(PROTECTED.replace('"down_after": "2s"', '"down_after": "30s"'), "failover")
-    assert table()["failover"]["unused"] > 30
+    assert table()["failover"]["blocked"] > 30
 
 
 def test_fencing_counter_that_can_be_lost_fails():
@@ -123,7 +123,7 @@ def assert_separates_twins(name, row):
 @pytest.mark.long
 def test_lock_that_takes_its_own_key_for_a_rivals_is_worse():
     assert_separates_twins("own_key", "dropped reply")
-    assert table()["dropped reply"]["unused"] == pytest.approx(5, abs=0.5)  # The TTL.
+    assert table()["dropped reply"]["blocked"] == pytest.approx(5, abs=0.5)  # The TTL.
 
 
 @pytest.mark.long

@@ -120,12 +120,12 @@ def test_report_says_that_the_key_is_free_and_that_the_call_sent_nothing():
     assert location["stack"][location["chosen"]]["file"].endswith("home_made.py")
 
 
-@pytest.mark.parametrize("period, unused", [("10m", "23.8 hours"), ("1h", "22.0 hours")])
-def test_callers_that_are_refused_for_a_day_are_not_safe(period, unused):
+@pytest.mark.parametrize("period, length", [("10m", "23.8 hours"), ("1h", "22.0 hours")])
+def test_callers_that_are_refused_for_a_day_are_not_safe(period, length):
     attempt = [{"sleep": period}, {"acquire": "job", "on_failure": "skip"}, {"work": "30s"}, {"release": "job"}]
     scenario = {"clients": {"A": works("30s"), "B": [{"repeat": 150, "steps": attempt}]}, "faults": [{"crash": "A", "at": "10s"}]}
     blocked = run({"ttl": "24h", "watchdog": False}, **scenario)
-    assert blocked.scenarios[0]["starved"] and unused in blocked.text
+    assert blocked.scenarios[0]["starved"] and length in blocked.text
     assert "ttl: 30s, watchdog: true" in blocked.scenarios[0]["remedy"]
     assert "starved" not in run({"ttl": "30s", "watchdog": True}, **scenario).scenarios[0]
 

@@ -119,7 +119,7 @@ void read_survives(const Value& rows, Scenario& scenario, Errors& errors) {
 // Reads the length of the user's job, and what the file requires of the lock.
 void read_requirements(Fields& fields, Scenario& scenario) {
   if (fields.has("app")) {
-    for (const char* key : {"work", "survives", "max_unused"}) {
+    for (const char* key : {"work", "survives", "max_blocked"}) {
       fields.reject(key, "does not apply to an application; remove it");
     }
     return;
@@ -135,7 +135,7 @@ void read_requirements(Fields& fields, Scenario& scenario) {
   if (const Value* value = fields.find("survives")) {
     read_survives(*value, scenario, fields.errors());
   }
-  fields.read("max_unused", scenario.max_unused, LowerBound::above_zero);
+  fields.read("max_blocked", scenario.max_blocked, LowerBound::above_zero);
 }
 
 constexpr Duration kLongestDefault = std::chrono::hours(24);

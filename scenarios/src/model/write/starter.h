@@ -76,9 +76,9 @@ inline constexpr const char* kStarterLockFile = R"({
   // How long your job holds the lock.
   "work": "2s",
 
-  // The faults that the lock must survive, and how long it may stay unused while a caller waits.
+  // The faults that the lock must survive, and how long it may stay blocked while a caller waits.
   // "survives": { "pause": "2s" },
-  // "max_unused": "10s",
+  // "max_blocked": "10s",
 
   // The findings that must not fail the test, each by its id: "ID": "The reason".
   "accept": {}

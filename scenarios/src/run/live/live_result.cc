@@ -165,7 +165,7 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
 
   // The runs have measured scaled times.
   model::Scenario judged = scenario;
-  judged.max_unused = model::scaled(scenario, options.scale).max_unused;
+  judged.max_blocked = model::scaled(scenario, options.scale).max_blocked;
   auto result = conclude_with_controls(judged, history::World::live, plan, tally, stop);
   result.server = server;
   if (lateness > model::kShortestWindow) result.lateness = lateness.count();

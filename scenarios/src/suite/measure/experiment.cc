@@ -12,7 +12,7 @@ using model::Step;
 using std::chrono::ceil;
 
 // Calls cost a driver real time. If one TTL would have over 400, a caller whose lock does not wait
-// therefore calls only this often. That adds up to 1 % of the TTL to an unused time, and no
+// therefore calls only this often. That adds up to 1 % of the TTL to a blocked time, and no
 // tolerance depends on it.
 constexpr int kCallsPerTtl = 100, kPollsPerCall = 4;
 

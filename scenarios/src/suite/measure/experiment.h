@@ -59,7 +59,7 @@ struct FaultForm {
   enum class Target : std::uint8_t { servers, holder, rival };
   Target target = Target::servers;
   Phases for_overlap = 0;   // Where it begins in the runs that look for two holders.
-  Phases for_recovery = 0;  // Where it begins in the runs that measure the unused time.
+  Phases for_recovery = 0;  // Where it begins in the runs that measure the blocked time.
   std::function<Faults(const Placement&)> faults = [](const Placement&) { return Faults(); };
   // The fault delays replies. One that is just within the client's timeout uses up the lease
   // unnoticed, so it can do harm although a larger one does not.

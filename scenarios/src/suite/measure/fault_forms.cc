@@ -22,7 +22,7 @@ constexpr Phases kWhileHolding = kGranted | kBeforeRenewal;
 
 // A replica acknowledges its master's writes once a second, so a shorter lag goes unnoticed.
 constexpr Ms kLongestLag{1'000};
-// A Kubernetes service moves about this fast. A longer time only adds to the unused time.
+// A Kubernetes service moves about this fast. A longer time only adds to the blocked time.
 constexpr Ms kNameMovesAfter{100};
 
 // Returns a fault on the victim's process, which lasts for its size if it has one.

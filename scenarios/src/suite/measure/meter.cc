@@ -45,10 +45,10 @@ Duration step_of(Duration size) {
 
 Duration rounded_down(Duration size) { return size - size % step_of(size); }
 
-// Rounds an unused time up to 0.1 s, or to 10 ms for a lock whose TTL is below a second.
-Duration rounded_up(Duration unused, Duration ttl) {
+// Rounds a blocked time up to 0.1 s, or to 10 ms for a lock whose TTL is below a second.
+Duration rounded_up(Duration blocked, Duration ttl) {
   const Duration step = ttl < Ms(1'000) ? Ms(10) : Ms(100);
-  return unused == kForEver ? unused : (unused + step - Duration(1)) / step * step;
+  return blocked == kForEver ? blocked : (blocked + step - Duration(1)) / step * step;
 }
 
 // Returns the seed with which TCP retransmits latest after an outage of this length. A quarter of
@@ -117,13 +117,13 @@ class RowMeter {
         if ((form.for_recovery & onset.phase) == 0) continue;
         Experiment experiment{.form = &form, .onset = onset, .heals = true, .job = short_job};
         for (; experiment.seed <= seeds_for(experiment); ++experiment.seed) {
-          find_unused_time(experiment);
+          find_blocked_time(experiment);
         }
       }
     }
 
     figures_.data = data();
-    figures_.unused = rounded_up(figures_.unused, ttl_);
+    figures_.blocked = rounded_up(figures_.blocked, ttl_);
     if (is_tested_) result_.figures = figures_;
     return std::move(result_);
   }
@@ -151,10 +151,10 @@ class RowMeter {
     const auto is_new = [&](const check::Finding& bug) {
       return !result_.bugs.contains(bug.key());
     };
-    return !result_.witnesses[Column::unused] || seen.has_harm() || !seen.is_complete ||
+    return !result_.witnesses[Column::blocked] || seen.has_harm() || !seen.is_complete ||
            (has_ordered_tokens_ && !seen.has_ordered_tokens) ||
            std::ranges::any_of(seen.bugs, is_new) ||
-           Duration(seen.measured.unused) > rounded_up(figures_.unused, ttl_);
+           Duration(seen.measured.blocked) > rounded_up(figures_.blocked, ttl_);
   }
 
   WitnessPtr run(Experiment experiment) {
@@ -190,9 +190,9 @@ class RowMeter {
     if (seen.has_skipped_polls) return;
 
     ByColumn<WitnessPtr>& witnesses = result_.witnesses;
-    if (!witnesses[Column::unused] || Duration(seen.measured.unused) > figures_.unused) {
-      figures_.unused = Duration(seen.measured.unused);
-      witnesses[Column::unused] = witness;
+    if (!witnesses[Column::blocked] || Duration(seen.measured.blocked) > figures_.blocked) {
+      figures_.blocked = Duration(seen.measured.blocked);
+      witnesses[Column::blocked] = witness;
       if (figures_.has_one_holder) witnesses.values.fill(witness);
     }
     if (!seen.has_harm()) return;
@@ -405,7 +405,7 @@ class RowMeter {
     if (loses_renewal && stage_.timeout) return kSeedsOfSlowTcp;
     const bool resets_several =
         (row_ == Row::restart || row_ == Row::power_loss) && stage_.parts.masters.size() > 1;
-    if (resets_several && phase == kBeforeRelease && figures_.unused < ttl_) return kSeedsOfResets;
+    if (resets_several && phase == kBeforeRelease && figures_.blocked < ttl_) return kSeedsOfResets;
     if (phase == kAfterRace || phase == kDuringFsync) return kSeedsOfRace;
     // A client that resumes may handle its open connection or its timeout first.
     if (row_ == Row::pause && phase == kBeforeAcquire && stage_.timeout) return kSeedsOfRace;
@@ -415,9 +415,9 @@ class RowMeter {
     return is_undecided ? kSeedsOfCloseElection : kSeedsOfElection;
   }
 
-  // -- The unused time
+  // -- The blocked time
 
-  void find_unused_time(Experiment experiment) {
+  void find_blocked_time(Experiment experiment) {
     const Phase phase = experiment.onset.phase;
     if (phase == kBetweenJobs && !info(row_).has_size) {
       try_lost_release(experiment);
@@ -446,7 +446,7 @@ class RowMeter {
                                   size > stage_.timeout && size / 2 < stage_.timeout;
       const bool is_set_late = (phase & (kBeforeAcquire | kBetweenJobs)) != 0;
       const Duration rest = is_set_late ? ttl_ : ttl_ - size;
-      if (leaves_key && !aborts_acquire && figures_.unused >= rest) continue;
+      if (leaves_key && !aborts_acquire && figures_.blocked >= rest) continue;
 
       experiment.rivals = {stage_.waiting_rival(size)};
       // If the first rival is gone, a second shows what it has left behind.
@@ -489,7 +489,7 @@ class RowMeter {
     experiment.rivals.assign(2, stage_.waiting_rival(experiment.job));
     experiment.rivals.back().arrival += stage_.lead;
     for (; experiment.seed <= kSeedsOfRace; ++experiment.seed) {
-      if (Duration(run(experiment)->seen.measured.unused) > ttl_ / 2) return;
+      if (Duration(run(experiment)->seen.measured.blocked) > ttl_ / 2) return;
     }
   }
 

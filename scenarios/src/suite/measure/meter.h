@@ -4,7 +4,7 @@
 // - To find two holders, A does the longest job, and tries another at once. The run is then
 //   repeated with a rival at each dangerous instant (see observation.h), so the result does not
 //   depend on how often the lock polls. A size that does harm is bisected.
-// - To find the unused time, A does a short job, which leaves the most of its TTL, and a rival
+// - To find the blocked time, A does a short job, which leaves the most of its TTL, and a rival
 //   waits.
 //
 // Every run counts for every cell of its row. Two holders without a fault count for every fault.

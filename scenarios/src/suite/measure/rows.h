@@ -85,8 +85,8 @@ inline constexpr std::array<std::string_view, 5> kDataNames{"not tested", "safe"
                                                             "at risk", "damaged"};
 inline std::string_view name(Data data) { return kDataNames.at(static_cast<std::size_t>(data)); }
 
-enum class Column : std::uint8_t { holders, data, unused };
-inline constexpr std::array kColumns{Column::holders, Column::data, Column::unused};
+enum class Column : std::uint8_t { holders, data, blocked };
+inline constexpr std::array kColumns{Column::holders, Column::data, Column::blocked};
 
 // Has one value for each column.
 template <class Value>
@@ -106,7 +106,7 @@ struct Figures {
   // largest size that was tried. It is 0 in a row without a size.
   Duration tolerance{};
   Data data = Data::not_tested;
-  Duration unused{};  // The longest check::Measurement::unused, rounded up. It may be kForEver.
+  Duration blocked{};  // The longest check::Measurement::blocked, rounded up. It may be kForEver.
 };
 
 }  // namespace holdfast::suite

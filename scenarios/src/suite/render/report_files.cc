@@ -172,7 +172,7 @@ Json table_json(const Table& table) {
       entry["tolerance"] = has_size ? seconds_json(figures->tolerance) : Json();
       entry["largest"] = has_size ? seconds_json(row.measured.largest) : Json();
       entry["data"] = name(figures->data);
-      entry["unused"] = seconds_json(figures->unused);
+      entry["blocked"] = seconds_json(figures->blocked);
       for (const Column column : kColumns) {
         entry["evidence"].push_back(report::valid_utf8(row.evidence_of(column).file));
       }

@@ -22,8 +22,8 @@ std::string missed_text(const Table& table, const TableRow& row) {
                                                         : "one holder or protected data";
     parts.push_back(wanted + (size ? " up to " + seconds_text(*size) : ""));
   }
-  if (row.misses(Column::unused)) {
-    parts.push_back("lock unused for at most " + seconds_text(table.max_unused.value()));
+  if (row.misses(Column::blocked)) {
+    parts.push_back("lock blocked for at most " + seconds_text(table.max_blocked.value()));
   }
   return fmt::to_string(fmt::join(parts, "; "));
 }
@@ -45,13 +45,13 @@ std::string changed_rows_text(const Table& table, Change change) {
   const auto safety = table.rows_where([change](const TableRow& row) {
     return row.changes[Column::holders] == change || row.changes[Column::data] == change;
   });
-  const auto unused = table.rows_where([change](const TableRow& row) {
-    return row.measured.figures && row.changes[Column::unused] == change;
+  const auto blocked = table.rows_where([change](const TableRow& row) {
+    return row.measured.figures && row.changes[Column::blocked] == change;
   });
 
   std::vector<std::string> parts;
   if (!safety.empty()) parts.push_back("safety (" + report::listed(safety) + ")");
-  if (!unused.empty()) parts.push_back("unused time (" + report::listed(unused) + ")");
+  if (!blocked.empty()) parts.push_back("blocked time (" + report::listed(blocked) + ")");
   return report::listed(parts);
 }
 
@@ -91,13 +91,13 @@ std::vector<const CellEvidence*> leading_evidence(const TableRow& row) {
 
   // The run of a tolerance has the smallest fault, so it says more than that of the data.
   std::vector<const CellEvidence*> runs;
-  if (fails(Column::holders) || !(fails(Column::data) || fails(Column::unused))) {
+  if (fails(Column::holders) || !(fails(Column::data) || fails(Column::blocked))) {
     runs.push_back(&row.evidence_of(Column::holders));
   } else if (fails(Column::data)) {
     runs.push_back(&row.evidence_of(Column::data));
   }
-  const CellEvidence* const unused = &row.evidence_of(Column::unused);
-  if (fails(Column::unused) && std::ranges::count(runs, unused) == 0) runs.push_back(unused);
+  const CellEvidence* const blocked = &row.evidence_of(Column::blocked);
+  if (fails(Column::blocked) && std::ranges::count(runs, blocked) == 0) runs.push_back(blocked);
   return runs;
 }
 
@@ -107,13 +107,13 @@ std::vector<Detail> failure_details(const TestResult& search, const TableRow& ro
   if (row.regresses()) details.push_back({"before", figures_text(row.before)});
   details.push_back({"now", now_text(row)});
 
-  const bool is_unused_too_long = row.misses(Column::unused) || row.regresses(Column::unused);
+  const bool is_blocked_too_long = row.misses(Column::blocked) || row.regresses(Column::blocked);
   for (const CellEvidence* evidence : leading_evidence(row)) {
     const report::ViolationRun& run = evidence->run;
     details.push_back({"result", run.explanation.summary.headline});
-    if (is_unused_too_long && !run.is_trace && evidence == &row.evidence_of(Column::unused)) {
+    if (is_blocked_too_long && !run.is_trace && evidence == &row.evidence_of(Column::blocked)) {
       details.push_back(
-          {"result", report::unused_sentence(run.history, run.check_result.measured)});
+          {"result", report::blocked_sentence(run.history, run.check_result.measured)});
     }
     details.push_back({"needs", faults_text(run.history.fault_text)});
   }

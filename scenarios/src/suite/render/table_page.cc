@@ -21,17 +21,18 @@ struct Gauge {
 };
 
 std::optional<Gauge> gauge_of(const Table& table, const TableRow& row, Column column) {
-  const bool has_bar = column == Column::holders ? info(row.id).has_size : column == Column::unused;
+  const bool has_bar =
+      column == Column::holders ? info(row.id).has_size : column == Column::blocked;
   if (!has_bar || !row.measured.figures) return std::nullopt;
   const auto value_of = [column](const Figures& figures) {
-    if (column == Column::unused) return figures.unused;
+    if (column == Column::blocked) return figures.blocked;
     return figures.has_one_holder ? kForEver : figures.tolerance;
   };
 
   Gauge gauge{value_of(*row.measured.figures)};
   gauge.is_required = row.compliance[column] != Compliance::not_required;
   if (gauge.is_required) {
-    gauge.limit = column == Column::unused ? table.max_unused : row.survives.value().size;
+    gauge.limit = column == Column::blocked ? table.max_blocked : row.survives.value().size;
   } else if (row.before && value_of(*row.before) != kForEver) {
     gauge.limit = value_of(*row.before);
   }
@@ -69,7 +70,7 @@ const char* tone_of(const TableRow& row, Column column) {
   if (!row.measured.figures) return "plain";
 
   const Figures& figures = *row.measured.figures;
-  if (column == Column::unused) return figures.unused == kForEver ? "bad" : "plain";
+  if (column == Column::blocked) return figures.blocked == kForEver ? "bad" : "plain";
   if (column == Column::data) {
     constexpr std::array kTones{"plain", "good", "good", "warn", "bad"};
     return kTones.at(static_cast<std::size_t>(figures.data));
@@ -111,7 +112,7 @@ Html table_card(const TestResult& search) {
   return report::html_template(
       "table.html", {{"title", table_title(search)},
                      {"holders", column_title(table, Column::holders)},
-                     {"max_unused", table.max_unused ? seconds_text(*table.max_unused) : ""},
+                     {"max_blocked", table.max_blocked ? seconds_text(*table.max_blocked) : ""},
                      {"has_requirement", search.has_requirement ? "yes" : ""},
                      {"has_baseline", table.differences ? "yes" : ""},
                      {"rows", rows},

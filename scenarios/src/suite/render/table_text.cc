@@ -16,7 +16,7 @@ namespace {
 using Lines = std::vector<std::string>;
 
 std::string figure_text(const Figures& figures, Column column) {
-  if (column == Column::unused) return seconds_text(figures.unused);
+  if (column == Column::blocked) return seconds_text(figures.blocked);
   if (column == Column::data) return std::string(name(figures.data));
   if (figures.has_one_holder) return "yes";
   return figures.tolerance > Duration() ? "up to " + seconds_text(figures.tolerance) : "no";
@@ -92,7 +92,7 @@ std::string table_title(const TestResult& search) {
 
 std::string column_title(const Table& table, Column column) {
   if (column == Column::holders) return table.is_semaphore ? "within permits" : "one holder";
-  return column == Column::data ? "otherwise" : "lock unused";
+  return column == Column::data ? "otherwise" : "lock blocked";
 }
 
 std::string cell_text(const TableRow& row, Column column) {
@@ -145,8 +145,8 @@ std::string figures_text(const std::optional<Figures>& figures) {
                   ? "two holders,"
                   : fmt::format("one holder {}, otherwise", figure_text(*figures, Column::holders));
   }
-  return fmt::format("{} data {}, lock unused {}{}", holders, name(figures->data),
-                     figures->unused == kForEver ? "" : "for ", seconds_text(figures->unused));
+  return fmt::format("{} data {}, lock blocked {}{}", holders, name(figures->data),
+                     figures->blocked == kForEver ? "" : "for ", seconds_text(figures->blocked));
 }
 
 std::string tried_sizes_text(const Table& table) {

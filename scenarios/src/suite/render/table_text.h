@@ -17,7 +17,8 @@ std::string column_title(const Table& table, Column column);
 std::string cell_text(const TableRow& row, Column column);
 // Returns the row's requirement and verdict, such as "needs 10 s, MISSED" or "better".
 std::string remarks_text(const TableRow& row);
-// Returns all cells in words: "one holder up to 25 s, otherwise data damaged, lock unused for 1 s".
+// Returns all cells in words: "one holder up to 25 s, otherwise data damaged, lock blocked for 1
+// s".
 std::string figures_text(const std::optional<Figures>& figures);
 // Returns a sentence about the sizes for which "yes" holds, or "" if no row with a size says so.
 std::string tried_sizes_text(const Table& table);
