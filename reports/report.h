@@ -72,6 +72,25 @@ struct Transcript {
   std::vector<Row> rows = {};
 };
 
+// What kept a waiter from a lock that nobody held. See check::Measurement::blocked.
+struct Blockage {
+  enum class Kind : std::uint8_t {
+    unknown,
+    idle_waiter,  // Nothing that the history shows was in the waiter's way.
+    restart_delay,
+    dead_master,
+    server_error,
+    missing_replica,
+    key,
+    key_of_failed_acquire,
+    rejected_token,
+  };
+  Kind kind = Kind::unknown;
+  std::string reason = {};                    // Whole sentences. Empty for Kind::unknown.
+  std::string remedy = {};                    // Whole sentences. May be empty.
+  check::EventIndex event = check::kNoEvent;  // What created the obstacle, if that is known.
+};
+
 // Describes one violation and how it came about.
 struct Explanation {
   std::string sentence;            // The text of `summary`.
@@ -90,6 +109,7 @@ struct Explanation {
   Summary summary = {};
   FaultyCommand command = {};
   Transcript transcript = {};  // Empty if the run shows only design limits, or is an application's.
+  std::optional<Blockage> blockage = {};  // Set if this explains a blocked lock, and no violation.
 };
 
 // What is not needed to reproduce a violation. Both lists are sorted.
@@ -110,6 +130,10 @@ Explanation explain(const history::History& history, const check::CheckResult& c
 Explanation explain(const history::History& history, const check::CheckResult& check_result,
                     const check::Finding& finding,
                     const RedundantFaults& redundant_faults = std::nullopt);
+
+// Explains the longest time for which the lock was blocked. The run must have such a time.
+Explanation explain_blocked_lock(const history::History& history,
+                                 const check::Measurement& measured);
 
 // The full record of a run that violated a check or was traced.
 struct ViolationRun {
@@ -174,7 +198,6 @@ struct ScenarioResult {
   // The largest Measurement::blocked of the runs, or 0 if it is negligible.
   history::Nanos blocked = 0;
   bool is_blocked_too_long = false;  // It exceeds "max_blocked". `replay` then shows that run.
-  std::string blocked_remedy = {};  // A tested change that shortens `blocked`, if that is too long.
   std::string vacuous_reason = {};
   // Set if `vacuous_reason` is about an entry of `requires`.
   std::string unmet_requirement = {};
@@ -188,8 +211,14 @@ struct ScenarioResult {
   // come first.
   std::vector<ViolationRun> violations;
   std::string text = {};  // The scenario's source text. If empty, it is read from `file`.
-  std::vector<ViolationRun> traces =
-      {};  // The first run, if it was asked for or nothing was violated.
+  // The first run, if it was asked for or nothing was violated. If the lock was blocked for too
+  // long, the last entry is the run that shows it.
+  std::vector<ViolationRun> traces = {};
+
+  // Returns the run that explains why the lock was blocked for too long, or null.
+  const ViolationRun* blocked_run() const {
+    return traces.empty() || !traces.back().explanation.blockage ? nullptr : &traces.back();
+  }
 };
 
 // A scenario that did not run in a requested world. It counts as neither passed nor failed.

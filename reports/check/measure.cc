@@ -269,9 +269,14 @@ class BlockedTime {
   void consider(const Demand& demand, Interval free, Measurement& longest) {
     if (free.empty()) return;
     Nanos length = free.length();
+    Interval longest_part, part = free;
     for (const Interval& fault : periods_touching(hindrances_.of(demand.caller), free)) {
       length -= intersection(fault, free).length();
+      if (fault.begin - part.begin > longest_part.length())
+        longest_part = {part.begin, fault.begin};
+      part.begin = std::min(fault.end, free.end);
     }
+    if (part.length() > longest_part.length()) longest_part = part;
 
     const history::LockSetup& lock = context_.lock(demand.lock);
     const auto& grants = context_.timeline.of_lock[demand.lock].acquired;
@@ -282,6 +287,7 @@ class BlockedTime {
     if (length <= longest.blocked) return;
     longest.blocked = length;
     longest.blocked_from = free.begin;
+    longest.blocked_at = longest_part.begin + longest_part.length() / 2;
     longest.waiter = demand.caller;
   }
 

@@ -32,6 +32,7 @@ struct Measurement {
   // exceeded longest_stall(), and nobody got the lock again before the run ended.
   history::Nanos blocked = 0;
   history::Nanos blocked_from = 0;  // When that time began.
+  history::Nanos blocked_at = 0;    // The middle of its longest part without a fault in progress.
   history::ActorId waiter = 0;      // The caller. 0 if `blocked` is 0.
 };
 

@@ -7,9 +7,11 @@
 
 #include "reports/check/record/record.h"
 #include "reports/diagnose/diagnose.h"
+#include "reports/explain/blockage.h"
 #include "reports/explain/commands.h"
 #include "reports/explain/effect_steps.h"
 #include "reports/explain/explainers.h"
+#include "reports/explain/harm.h"
 #include "reports/explain/text.h"
 #include "reports/explain/tracing.h"
 #include "reports/explain/transcript.h"
@@ -62,20 +64,24 @@ bool has_transcript(const Record& record, const Finding& finding) {
   return !finding.is_limit() && !record.history.setup.is_application();
 }
 
-// Describes a run without a violation. Its steps are the faults, and what kept them from doing
-// harm.
-Explanation explain_safe_run(const Record& record) {
+// Describes a run as a whole. Its steps are the faults, the refusals, and the event `decisive`,
+// which may be kNoEvent.
+Explanation explain_whole_run(const Record& record, const std::string& sentence,
+                              EventIndex decisive = kNoEvent) {
   Chain chain(record);
+  if (decisive != kNoEvent) chain.add(decisive, weight::kViolation);
   for (EventIndex i = 0; i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
     const bool is_refusal = (e.is(Kind::access_executed) && !e.is_accepted()) ||
                             (e.is(Kind::acquire_returned) && !e.acquired());
-    if (is_refusal || e.is(Kind::loss_notified)) chain.add(i, weight::kViolation);
+    if (is_refusal || e.is(Kind::loss_notified)) {
+      chain.add(i, decisive == kNoEvent ? weight::kViolation : weight::kAcquire);
+    }
     if (e.is(Kind::fault_fired, Kind::node_promoted)) chain.add(i, weight::kFault);
     if (e.is(Kind::acquire_returned, Kind::release_returned)) chain.add(i, weight::kContext);
   }
 
-  Explanation explanation{.sentence = "Nothing was violated.", .causes = chain.build().causes};
+  Explanation explanation{.sentence = sentence, .causes = chain.build().causes};
   explanation.summary.headline = explanation.sentence;
   if (!record.history.setup.is_application()) {
     explanation.transcript = transcribe(record, nullptr, {});
@@ -144,7 +150,7 @@ Explanation explain(const history::History& history, const check::CheckResult& c
   const bool use_focus = focus && check_result[*focus].state == check::State::violated;
   const std::size_t chosen =
       use_focus ? static_cast<std::size_t>(*focus) : most_severe(check_result);
-  if (chosen == check::kChecks) return explain_safe_run(Record(history));
+  if (chosen == check::kChecks) return explain_whole_run(Record(history), "Nothing was violated.");
 
   // Without a finding from this history, only the check is known.
   const Check check = explanation.finding.check = static_cast<Check>(chosen);
@@ -179,6 +185,16 @@ Explanation explain(const history::History& history, const check::CheckResult& c
   Chain::Result result = chain.build();
   explanation.causes = std::move(result.causes);
   explanation.other_faults = std::move(result.other_faults);
+  return explanation;
+}
+
+Explanation explain_blocked_lock(const history::History& history,
+                                 const check::Measurement& measured) {
+  const Record record(history);
+  const Blockage blockage = find_blockage(record, measured);
+  Explanation explanation =
+      explain_whole_run(record, blocked_sentence(history, measured), blockage.event);
+  explanation.blockage = blockage;
   return explanation;
 }
 

@@ -27,6 +27,7 @@ std::string what_happened(const std::vector<check::Check>& violated, bool is_sem
 }
 
 std::string what_happened(const ViolationRun& run) {
+  if (run.explanation.blockage) return "a blocked lock";
   std::vector<check::Check> violated{run.explanation.finding.check};
   for (const Explanation::Also& also : run.explanation.also) violated.push_back(also.check);
   return what_happened(violated, is_semaphore(run));

@@ -80,7 +80,7 @@ Html location_items(SourceLocation location) {
 
 Html verdict_badge(const ViolationRun& run) {
   const check::RunVerdict verdict = run.check_result.verdict;
-  if (verdict == check::RunVerdict::violated) {
+  if (verdict == check::RunVerdict::violated || run.explanation.blockage) {
     return html_badge("bad", what_happened(run));
   }
   return html_badge(verdict == check::RunVerdict::no_violation ? "good" : "warn", name(verdict));
@@ -149,7 +149,8 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
        {"blocked", prose(blocked_sentence(run.history, run.check_result.measured))},
        {"provenance", provenance(scenario, run)},
        {"markdown", is_violated ? render_markdown(scenario, run) : ""},
-       {"diagnosis", capitalized(is_violated ? std::string() : run.check_result.vacuous_reason)},
+       {"diagnosis",
+        capitalized(is_violated || why.blockage ? std::string() : run.check_result.vacuous_reason)},
        {"mistake", mistake},
        {"output", output},
        {"timeline", html_timeline(make_picture(record, run), rows)},

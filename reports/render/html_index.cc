@@ -26,7 +26,8 @@ Html page_links(const std::vector<ViolationRun>& runs) {
     if (run.html_path.empty()) continue;
     out += html(R"(<a href="{}" title="{}">{}</a> )",
                 file_name(std::filesystem::path(run.html_path).filename().string(), NAME_MAX),
-                run.explanation.sentence, run.is_trace ? "trace" : what_happened(run));
+                run.explanation.sentence,
+                run.is_trace && !run.explanation.blockage ? "trace" : what_happened(run));
   }
   return out;
 }

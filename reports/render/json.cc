@@ -227,7 +227,10 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   json["met"] = s.met;
   if (s.is_fenced) json["fenced"] = true;
   if (s.starved) json["starved"] = true;
-  if (!s.blocked_remedy.empty()) json["remedy"] = s.blocked_remedy;
+  if (const ViolationRun* const run = s.blocked_run()) {
+    json["blocked_by"] = run->explanation.blockage->reason;
+    json["remedy"] = run->explanation.blockage->remedy;
+  }
   json["interrupted"] = s.interrupted;
   json["expectation"] = s.expectation_text;
   json["verdict"] = s.verdict_text;

@@ -212,6 +212,9 @@ NodeId granting_server(const history::History& history, EventIndex returned) {
 }  // namespace
 
 Story story_of(const ViolationRun& run) {
+  if (const std::optional<Blockage>& blockage = run.explanation.blockage) {
+    return {run.explanation.summary.headline, blockage->reason, blockage->remedy};
+  }
   if (run.explanation.finding.events.empty()) return {run.explanation.summary.headline};
   const Record record(run.history);
   Story story{harm_sentence(record, run), trigger_sentence(record, run)};

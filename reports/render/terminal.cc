@@ -75,8 +75,7 @@ std::string failure_rows(const ScenarioResult& scenario, bool is_alone, std::siz
                            return !count.met && count.expected != "holds";
                          });
   if (scenario.is_blocked_too_long) {
-    out += row("what:", R"(The lock was blocked for longer than "max_blocked".)") +
-           replay(scenario.replay);
+    out += replay(scenario.replay);
     if (!is_worse) return out;
   }
   if (is_better) {
@@ -144,17 +143,21 @@ std::string render_details(const Report& report, bool colour, std::size_t column
     while (std::getline(verdict, line)) out += "  | " + escape_terminal(line) + "\n";
 
     if (scenario.blocked > 0) {
-      const std::string blocked =
-          blocked_text(scenario.blocked) + ", while a caller wanted the lock";
-      out += detail_row("blocked:", blocked, columns) +
-             detail_row("remedy:", scenario.blocked_remedy, columns);
+      const char* const start = scenario.blocked == check::kForEver ? "blocked " : "blocked for ";
+      out += detail_row(
+          "lock:", start + blocked_text(scenario.blocked) + " while a caller wanted it", columns);
+    }
+    if (const ViolationRun* const run = scenario.blocked_run()) {
+      const Story story = story_of(*run);
+      out += detail_row("cause:", story.trigger, columns) +
+             detail_row("remedy:", story.action, columns);
     }
     if (!scenario.met && !scenario.interrupted) out += failure_rows(scenario, single, columns);
     for (const ViolationRun& run : scenario.violations) {
       out += detail_row("report:", run.html_path, kUnwrapped);
     }
     for (const ViolationRun& run : scenario.traces) {
-      out += detail_row("trace:", run.html_path, kUnwrapped);
+      out += detail_row(run.explanation.blockage ? "report:" : "trace:", run.html_path, kUnwrapped);
     }
     out += "\n";
   }

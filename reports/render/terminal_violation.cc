@@ -62,6 +62,22 @@ void append_output(Lines& lines, const ViolationRun& run) {
   }
 }
 
+void append_remedies(Lines& lines, const ViolationRun& run, std::size_t columns) {
+  std::string_view heading = "remedy";
+  const std::optional<Blockage>& blockage = run.explanation.blockage;
+  if (blockage && !blockage->remedy.empty()) {
+    append_labelled(lines, std::exchange(heading, ""), blockage->remedy, columns);
+  }
+  for (const check::LabelledCause& cause : run.labels) {
+    if (!cause.remedy.empty()) {
+      append_labelled(lines, std::exchange(heading, ""), cause.remedy, columns);
+    }
+  }
+  for (const TestedFix& fix : by_usefulness(run.fixes)) {
+    append_labelled(lines, std::exchange(heading, ""), fix.text(), columns);
+  }
+}
+
 std::string joined(Lines lines) {
   std::string out;
   for (std::string& line : lines) {
@@ -79,8 +95,8 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   const Explanation& why = run.explanation;
 
   Lines head;
-  const std::string title = fmt::format("VIOLATED  {} ({}): {}", scenario.name,
-                                        run_text(scenario, run), what_happened(run));
+  const std::string title = fmt::format("{}  {} ({}): {}", why.blockage ? "BLOCKED" : "VIOLATED",
+                                        scenario.name, run_text(scenario, run), what_happened(run));
   for (const std::string& line : wrap(title, columns)) {
     head.push_back(painted(line, "1;31", colour));
   }
@@ -88,6 +104,7 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
     head.push_back(painted(line, "1", colour));
   }
   std::string_view heading = "reason";
+  if (why.blockage) append_labelled(head, heading, why.blockage->reason, columns);
   for (const check::LabelledCause& cause : run.labels) {
     const std::string text =
         fmt::format("{} ({}): {}", name(cause.label), cause.name, cause.reason);
@@ -101,10 +118,11 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   append_unwrapped(tail, "page", run.html_path);
 
   Lines violates;
-  append_labelled(
-      violates, "violates",
-      fmt::format("{}: {}", check::name(why.finding.check), check::info(why.finding.check).meaning),
-      columns);
+  if (!why.blockage) {
+    const check::CheckInfo& check = check::info(why.finding.check);
+    append_labelled(violates, "violates", fmt::format("{}: {}", check.name, check.meaning),
+                    columns);
+  }
 
   // Very long names can exceed the line limit. Truncate the heading first and then the causes.
   // `fixed` also counts the "steps" line and the list of other faults.
@@ -116,8 +134,8 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   for (const auto& [part, text] : location_rows(run.location)) {
     append_labelled(lines, part, text, columns);
   }
-  const bool shows_steps =
-      !why.causes.empty() && (why.finding.is_limit() || why.transcript.rows.empty());
+  const bool shows_steps = !why.causes.empty() &&
+                           (why.finding.is_limit() || why.blockage || why.transcript.rows.empty());
   if (shows_steps) {
     lines.emplace_back("steps");
     const std::size_t max_lines = kViolationLines - head.size() - tail.size() - fixed;
@@ -126,9 +144,12 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
                  causes.begin() + static_cast<std::ptrdiff_t>(std::min(max_lines, causes.size())));
   }
 
-  if (!why.transcript.rows.empty()) lines.emplace_back("run");
-  for (const std::string& line : transcript_lines(why.transcript, columns - 2)) {
-    lines.push_back("  " + line);
+  // A blocked waiter repeats its commands for long, so only its page lists them.
+  if (!why.transcript.rows.empty() && !why.blockage) {
+    lines.emplace_back("run");
+    for (const std::string& line : transcript_lines(why.transcript, columns - 2)) {
+      lines.push_back("  " + line);
+    }
   }
   if (!why.other_faults.empty()) lines.push_back("     " + escape_terminal(why.other_faults));
   if (!why.command.script.empty()) append_labelled(lines, "script", why.command.script, columns);
@@ -139,15 +160,7 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   }
   append_output(lines, run);
 
-  heading = "remedy";
-  for (const check::LabelledCause& cause : run.labels) {
-    if (!cause.remedy.empty()) {
-      append_labelled(lines, std::exchange(heading, ""), cause.remedy, columns);
-    }
-  }
-  for (const TestedFix& fix : by_usefulness(run.fixes)) {
-    append_labelled(lines, std::exchange(heading, ""), fix.text(), columns);
-  }
+  append_remedies(lines, run, columns);
   lines.insert(lines.end(), tail.begin(), tail.end());
   return joined(std::move(lines));
 }

@@ -15,7 +15,7 @@ import tempfile
 HERE = pathlib.Path(__file__).resolve().parent
 PAGE = HERE.parent / "docs/matrix.md"
 MARKER = "<!-- scenarios/comparisons/update_matrix.py generates the rest of this page. -->\n"
-SIZED_ROWS = ["long work", "pause", "network delay", "outage", "server clock", "client clock"]
+SIZED_ROWS = ["long work", "pause", "network delay", "partition", "outage", "server clock", "client clock"]
 LONG_BLOCKED = 45  # Seconds. Any lock can leave a key for its TTL of 30 s, and a client may need time to reconnect.
 
 
@@ -31,15 +31,17 @@ def test_locks(program, out):
 def tolerance(row):
     if not row["tested"]:
         return "not tested"
-    return "all" if row["one_holder"] else f"{row['tolerance'] or 0:g}"
+    return "all" if row["tolerance"] == row["largest"] else f"{row['tolerance'] or 0:g}"
 
 
 def blocked(row):
-    return "until the end" if row["blocked"] is None else f"{row['blocked']:g} s"
+    if row["blocked_until_repaired"]:
+        return "until repaired"
+    return "for ever" if row["blocked"] is None else f"{row['blocked']:g} s"
 
 
 def two_holders(rows):
-    """Lists the faults without a size that gave two holders, and those that could not be tested."""
+    """Lists the other faults that gave two holders at any size, and those that could not be tested."""
     names = [name if row["tested"] else f"({name}: not tested)" for name, row in rows.items()
              if name not in SIZED_ROWS and not (row["tested"] and row["one_holder"])]
     return ", ".join(names)

@@ -166,17 +166,23 @@ def write_baseline(lock_file, result):
     def cells(row):
         holders = {"one_holder": row["one_holder"]}
         if row["tolerance"] is not None:
-            holders["tried" if row["one_holder"] else "one_holder"] = duration(row["tolerance"])
-        return holders | {"data": row["data"], "blocked": duration(row["blocked"])}
+            size = "tried" if row["tolerance"] == row["largest"] else "completed"
+            holders[size if row["one_holder"] else "one_holder"] = duration(row["tolerance"])
+        blocked = "until repaired" if row["blocked_until_repaired"] else duration(row["blocked"])
+        return holders | {"data": row["data"], "blocked": blocked}
 
-    rows = {row["row"]: cells(row) for row in result.table if row["tested"] and result.is_complete}
+    def forms(row):
+        return {f"{row['row']}: {name}": form for name, form in row["forms"].items()} or {row["row"]: row}
+
+    rows = {name: cells(form) for row in result.table for name, form in forms(row).items()
+            if form["tested"] and result.is_complete}
     if not rows:  # The search was incomplete.
         baseline_of(lock_file).unlink(missing_ok=True)
         return
 
     # The settings and the versions only explain a change, but the file must have some.
     lock = json.loads(lock_file.read_text())["lock"]
-    baseline = {"holdfast_baseline": 2, "work": duration(result.work), "retry": lock.get("retry", "200ms"), "rows": rows,
+    baseline = {"holdfast_baseline": 3, "work": duration(result.work), "retry": lock.get("retry", "200ms"), "rows": rows,
                 "settings": {"lock.ttl": lock["ttl"]}, "versions": {"library": "the fixed one"}}
     baseline_of(lock_file).write_text(json.dumps(baseline))
 

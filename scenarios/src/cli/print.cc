@@ -119,6 +119,9 @@ void print_warnings(const model::Scenario& scenario) {
   };
   if (scenario.work && !scenario.has_default_clients) warn_of_unread("work");
   if (!scenario.survives.empty()) warn_of_unread("survives");
+  for (const model::Requirement& limit : scenario.max_blocked_in_rows) {
+    warn_of_unread("max_blocked." + report::escape_terminal(limit.row));
+  }
 
   if (!scenario.has_default_clients) return;
   print_note(report::escape_terminal(scenario.file) +
@@ -140,6 +143,9 @@ void print_line(const report::ScenarioResult& result, std::size_t name_width) {
 void print_violations(const report::ScenarioResult& result) {
   for (const auto& violation : result.violations) {
     print(render_violation(result, violation, use_colour(), terminal_columns()) + "\n");
+  }
+  if (const report::ViolationRun* const blocked = result.blocked_run()) {
+    print(render_violation(result, *blocked, use_colour(), terminal_columns()) + "\n");
   }
 }
 

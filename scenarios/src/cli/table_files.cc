@@ -93,19 +93,25 @@ void name_evidence(const std::string& out, const plan::Subject& subject, suite::
     settings["/work"] = '"' + model::duration_literal(table.job.length) + '"';
   }
 
+  const auto name_run = [&](suite::CellEvidence& one) {
+    one.file = out / evidence_folder(subject.output_name) / (one.name + ".json");
+    std::string& command = one.run.reproduce;
+    command = fmt::format("{} run {}", program_name, path_word(one.file));
+    if (runs_own_code) command += " --allow-exec";
+    if (one.run.seed != plan::kTrialSeed)
+      command += fmt::format(" --seed {} --seeds 1", one.run.seed);
+
+    const bool is_blocked = one.run.explanation.blockage.has_value();
+    if (is_blocked) command += " --set max_blocked=" + model::duration_literal(one.max_blocked);
+    command += one.run.is_trace && !is_blocked ? " --trace" : " --explain";
+  };
+
   for (suite::TableRow& row : table.rows) {
     row.replay =
         fmt::format("{} test {} --row {}{}", program_name, path_word(subject.scenario.file),
                     model::shell_word(row.name()), model::as_options(settings));
-    for (suite::CellEvidence& one : row.evidence) {
-      one.file = out / evidence_folder(subject.output_name) / (one.name + ".json");
-      const std::uint64_t seed = one.run.seed;
-      one.run.reproduce =
-          fmt::format("{} run {}{}{} {}", program_name, path_word(one.file),
-                      runs_own_code ? " --allow-exec" : "",
-                      seed == plan::kTrialSeed ? "" : fmt::format(" --seed {} --seeds 1", seed),
-                      one.run.is_trace ? "--trace" : "--explain");
-    }
+    for (suite::CellEvidence& one : row.evidence) name_run(one);
+    for (suite::TableRow& form : row.forms) std::ranges::for_each(form.evidence, name_run);
   }
 }
 
@@ -120,8 +126,8 @@ std::optional<std::string> write_evidence(const std::string& out, const suite::T
     report::remove_report(fs::path(out) / "test" / (page_name(done, gone) + ".html"));
   }
   for (const suite::TableRow& row : done.table->rows) {
-    for (const suite::CellEvidence& one : row.evidence) {
-      if (auto problem = report::write_report(one.file, one.text)) return problem;
+    for (const suite::CellEvidence* one : row.all_evidence()) {
+      if (auto problem = report::write_report(one->file, one->text)) return problem;
     }
   }
   return std::nullopt;

@@ -67,12 +67,15 @@ void print_steps(const search::ExplainedExample& example) {
 // Prints the runs behind the rows that the user has asked for.
 void print_steps(const suite::Table& table) {
   for (const suite::TableRow& row : table.rows) {
-    for (const suite::CellEvidence* evidence : leading_evidence(row)) {
+    for (const suite::CellEvidence* evidence : leading_evidence(row.failing_part())) {
       const report::ViolationRun& run = evidence->run;
       report::ScenarioResult steps;
       steps.world = history::World::sim;
       steps.name = row.name();
-      if (run.is_trace) {
+      if (run.explanation.blockage) {
+        steps.traces.push_back(run);
+        print_violations(steps);
+      } else if (run.is_trace) {
         print("\n");
         print_sentence(row.name() + ": " + run.explanation.summary.headline);
         print_sentence("Faults: " + suite::faults_text(run.history.fault_text));
@@ -169,6 +172,11 @@ class LockTest {
   // search.
   suite::TestResult run(const search::SearchResult* merged) {
     start_ = steady_clock::now();
+    if (baseline_) {
+      const auto changed = differences(subject_, job.length, *baseline_);
+      if (!changed.empty()) print_sentence(suite::changed_settings_text(changed));
+    }
+
     search::SearchResult result =
         options_.rows ? search::SearchResult{.is_replay = true} : replay();
     const bool replay_ends_test = options_.rows || !options_.finding.empty() ||
@@ -314,10 +322,10 @@ class LockTest {
     if (subject_.scenario.application || !(has_finished_plan || options_.rows)) return;
 
     search::SearchOptions options = unlimited_options();
-    done.table = make_table(subject_, job, options_.rows.value_or(std::set<suite::Row>()), options);
+    done.table = make_table(subject_, job, options_.rows.value_or(std::set<suite::Row>()),
+                            baseline_, options);
     if (!done.table) return;
     name_evidence(options_.out, subject_, *done.table);
-    if (baseline_) compare(subject_, *baseline_, *done.table);
 
     util::run_unless(options.should_stop, [&] {
       for (const suite::TableRow& row : done.table->rows) {

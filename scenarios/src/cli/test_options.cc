@@ -185,7 +185,7 @@ void read_subjects(const ParsedArguments& parsed, TestOptions& options) {
     }
     const auto& subject = options.subjects.emplace_back(std::get<plan::Subject>(std::move(result)));
     print_all(subject.scenario.warnings);
-    failed |= print_all(suite::check_survives(subject));
+    failed |= print_all(suite::check_requirements(subject));
     if (!files.insert(model::path_in_checkout(file)).second) {
       bad_input(file + " is given twice; remove one");
     }
@@ -250,7 +250,7 @@ std::set<suite::Row> read_rows(const po::variables_map& values, const TestOption
     for (const std::string& name : names) {
       if (std::ranges::count(known, name) > 0) continue;
       bad_input(fmt::format(R"(--row: the table of {} has no row "{}"{})", file, name,
-                            model::suggestion(name, known)));
+                            suite::row_suggestion(name, known)));
     }
   }
 

@@ -67,6 +67,7 @@ class FaultScheduler {
   void restart_after_crash(const ResolvedFault& fault);
   void move_name(const ResolvedFault& promotion);
   void demote_old_master(const ResolvedFault& promotion);
+  void point_replicas_at_new_master(const ResolvedFault& promotion);
   void drained(const ResolvedFault& fault) { recorder_.ended(fault); }
 
   const model::Scenario& scenario_;
@@ -79,8 +80,9 @@ class FaultScheduler {
   std::vector<std::size_t> at_failpoints_;  // The ids of the faults that a failpoint triggers.
   struct Timing {
     sim::Random random = {};
-    bool awaits_recovery = false;  // The latest occurrence has not ended yet.
-    std::string old_master = {};   // The server that a promotion has replaced.
+    bool awaits_recovery = false;             // The latest occurrence has not ended yet.
+    std::string old_master = {};              // The server that a promotion has replaced.
+    std::vector<std::string> followers = {};  // The replicas that have yet to follow a promotion.
   };
   std::vector<Timing> timings_;  // Parallel to faults_.
   std::vector<std::size_t> omitted_;

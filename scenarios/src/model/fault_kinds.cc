@@ -55,7 +55,7 @@ const std::array<FaultKind, std::variant_size_v<Fault>> kFaultKinds = std::to_ar
     {Promote{}, FaultTarget::server, Symptom::promoted,
      fault_keys("fault_promote", "a promote fault",
                 {"promote", "name_moves_after", "old_master_demoted_after",
-                 "old_master_returns_after"}),
+                 "old_master_returns_after", "replicas_follow_after"}),
      kNeedsRunningTarget},
     {Evict{}, FaultTarget::server, Symptom::none,
      fault_keys("fault_evict", "an evict fault", {"evict", "key"}),
@@ -160,6 +160,7 @@ struct FaultDescriber {
     };
     add("the host name moves ", promote.name_moves_after);
     add("the old master is demoted ", promote.old_master_demoted_after);
+    add("the other replicas follow ", promote.replicas_follow_after);
     return "promote " + target + " to master" + (steps.empty() ? "" : " (" + join(steps) + ")");
   }
   std::string operator()(const Failover& failover) const {

@@ -387,6 +387,9 @@ struct Promote {
   // stay. Otherwise its address leads there at once, and they are reset.
   std::optional<Duration> name_moves_after = {};
   std::optional<Duration> old_master_demoted_after = {};  // When it gets REPLICAOF.
+  // When the other replicas get REPLICAOF. One that is paused, or cut off from the new master, gets
+  // it when that fault ends.
+  std::optional<Duration> replicas_follow_after = {};
 };
 struct Evict {
   std::string key = {};
@@ -494,11 +497,12 @@ struct Accepted {
   check::FindingName name{written};
 };
 
-// An entry of "survives": a row of the table that the lock must survive.
+// An entry of "survives" or "max_blocked": what the file requires in one row of the table.
 struct Requirement {
   std::string row;                    // The parser does not check this name.
-  std::optional<Duration> size = {};  // The size of the fault. Not set for `true`.
+  std::optional<Duration> size = {};  // The fault's size, or the limit. Not set for `true`.
   Origin origin = {};                 // The position of the name.
+  int servers = 0;                    // The size, if the file gives it as a number.
 };
 
 // Lets the waiters of a simulated driver skip polls. See clients/external/poll_skipper.h.
@@ -542,9 +546,10 @@ struct Scenario {
   std::vector<Accepted> accepted = {};
   std::optional<Duration> work = {};  // How long the user's job holds the lock.
   std::vector<Requirement> survives = {};
-  std::optional<Duration> max_blocked = {};  // The limit for check::Measurement::blocked.
-  bool has_recorded_faults = false;          // The file's "recorded_faults".
-  bool checks_handover = false;              // Set by commands that look for weaknesses.
+  std::optional<Duration> max_blocked = {};           // The limit for check::Measurement::blocked.
+  std::vector<Requirement> max_blocked_in_rows = {};  // Set instead if "max_blocked" names rows.
+  bool has_recorded_faults = false;                   // The file's "recorded_faults".
+  bool checks_handover = false;                       // Set by commands that look for weaknesses.
   std::optional<SleepingWaiters> sleeping_waiters = {};  // No file can set this.
   double min_checked = 0.9;               // The fraction of runs that must be checked.
   std::uint64_t seeds = 1000;             // The default --seeds for simulated runs.

@@ -80,6 +80,7 @@ void scale_fault(FaultSpec& fault, double scale) {
   if (auto* const promote = std::get_if<Promote>(&fault.effect)) {
     scale_in_place(promote->name_moves_after, scale);
     scale_in_place(promote->old_master_demoted_after, scale);
+    scale_in_place(promote->replicas_follow_after, scale);
   }
   if (Duration* amount = magnitude(fault.effect)) scale_in_place(*amount, scale);
 }

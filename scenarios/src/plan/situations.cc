@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <ranges>
 
 #include "reports/check/thresholds.h"
 #include "scenarios/src/model/read/parse.h"
+#include "scenarios/src/plan/incidents.h"
 
 namespace holdfast::plan {
 namespace {
@@ -197,45 +197,37 @@ class Situations : TrialParts {
 
   // A server evicts one of the lock's keys and keeps the others. C comes after A's release.
   void add_evictions() {
-    constexpr std::size_t kMostKeys = 4;  // A fair lock has three.
     const auto seen = probe(with_workload(scenario, {holder(50)}, {}, percent(25)));
     if (!seen) return;
 
-    const std::vector<std::string> keys = seen->run.used_keys();
-    for (const std::string& evicted : keys | std::views::take(kMostKeys)) {
-      if (history::token_text(evicted) != evicted) continue;  // A file cannot name a binary key.
+    for (const Faults& eviction : incidents_.evictions(seen->run.used_keys(), held_)) {
       add("one key evicted",
-          workload({holder(50), waiter(75), client("C", percent(60), {}, percent(10))}),
-          on_masters(model::Evict{evicted}, "", held_));
+          workload({holder(50), waiter(75), client("C", percent(60), {}, percent(10))}), eviction);
     }
   }
 
   // Adds trials in which the lock's servers lose touch with each other.
   void add_failovers() {
     if (masters.size() > 1) {
-      std::vector<std::string> minority{"A"};
+      Hosts minority{"A"};
       minority.insert(minority.end(), masters.end() - (std::ssize(masters) - 1) / 2, masters.end());
       add("split between the masters", workload({holder_for(percent(350), long_wait), waiter(75)}),
           {split_off(minority, held_, 3 * ttl)});
     }
-
-    std::vector<std::string> replicas;
-    for (const model::ServerSpec& server : scenario.servers) {
-      if (server.replica_of == masters.front()) replicas.push_back(server.name);
-    }
-    if (replicas.empty()) return;
+    if (incidents_.replicas.empty()) return;
 
     // The replica is cut off after A's warm-up, so it misses A's second acquire.
     add("lagging replica",
         workload(
             {warmed_up(client("A", {}, {}, percent(25))), waiter(25, kAfterWarmUp + percent(25))}),
-        {cut_off(replicas.front(), kAfterWarmUp + percent(50))});
+        incidents_.lag({incidents_.replicas.front()},
+                       {after_warm_up_, kAfterWarmUp + percent(50)}));
 
-    if (failover_ms(scenario) == 0) {
-      add_manual_failovers(replicas);
-      add_moving_name(replicas.front());
+    if (incidents_.is_automatic) {
+      add_automatic_failovers();
     } else {
-      add_automatic_failovers(replicas);
+      add_manual_failovers();
+      add_moving_name();
     }
   }
 
@@ -257,58 +249,57 @@ class Situations : TrialParts {
   }
 
   // Adds trials in which an operator promotes the first replica.
-  void add_manual_failovers(const std::vector<std::string>& replicas) {
-    const std::string& master = masters.front();
+  void add_manual_failovers() {
+    const Promotion promotion{incidents_.replicas.front()};
     const Duration length = takeover_ + ttl;
-    const auto promote = [&](const Trigger& when) {
-      return on_process(model::Promote{.old_master_returns_after = length}, replicas.front(), when);
-    };
+    const Timing lagging{after_warm_up_, kAfterWarmUp + length}, lost{unreplicated_, length};
+    add_failover("lost replication", unreplicated_turns(),
+                 joined(incidents_.lag(incidents_.replicas, lagging),
+                        incidents_.dead_master(lost, promotion, {})));
 
-    Faults lost = cut_off(replicas, kAfterWarmUp + length);
-    lost.insert(lost.end(),
-                {on_process(model::Crash{}, master, unreplicated_), promote(unreplicated_)});
-    add_failover("lost replication", unreplicated_turns(), lost);
-
-    // The old master stays up, and so do its other replicas.
     add_failover("failover", unreplicated_turns(),
-                 {cut_off(replicas.front(), kAfterWarmUp + length), promote(unreplicated_)});
+                 joined(incidents_.lag({promotion.replica}, lagging),
+                        incidents_.second_master(lost, promotion)));
     add_failover("split during a hold", holder_for(takeover_, long_wait),
-                 {split_off({"A", master}, held_, length), promote(delayed(held_, Ms(1)))});
+                 incidents_.split_brain({{"A", incidents_.master}, {"B"}}, {held_, length},
+                                        {promotion.replica, Ms(1)}));
   }
 
   // Adds trials in which a replica with all writes is promoted, and gets the master's host name.
-  void add_moving_name(const std::string& replica) {
-    const Ms delay = std::min(percent(5), Ms(100));  // Long enough for a write to be replicated.
+  void add_moving_name() {
+    const Promotion promotion{.replica = incidents_.replicas.front(), .moves_name = true};
     const auto add_trials = [&](const std::string& phase, const ClientSpec& holder,
                                 const Trigger& when) {
-      model::Promote promote{.name_moves_after = delay};
-      add_failover(
-          "name leaves a dead master " + phase, holder,
-          {on_process(model::Crash{}, masters.front(), when), on_process(promote, replica, when)});
+      add_failover("name leaves a dead master " + phase, holder,
+                   incidents_.dead_master({when}, promotion, {}));
 
       // B starts anew before its first call, so that only A stays connected to the old master.
+      const model::Crash new_process{.restart_after = 2 * kNameMovesAfter};
       add_failover("name leaves a writable master " + phase, holder,
-                   {on_process(promote, replica, when),
-                    on_process(model::Crash{.restart_after = 2 * delay}, "B", when)});
+                   joined(incidents_.second_master({when}, promotion),
+                          {on_process(new_process, "B", when)}));
 
-      promote.old_master_demoted_after = Duration();
       add_failover("name leaves a demoted master " + phase, holder,
-                   {on_process(promote, replica, when)});
+                   incidents_.planned_failover(when, promotion));
     };
 
+    const Ms replicated =
+        std::min(percent(5), Ms(100));  // A write has reached the replica by then.
     add_trials("during a hold", holder_for(takeover_, long_wait), held_);
     add_trials("between holds", warmed_up(holder_for(takeover_, percent(25))),
-               at_hit("A", Failpoint::released, 1, delay));
+               at_hit("A", Failpoint::released, 1, replicated));
   }
 
   // Adds trials in which Sentinel or Redis Cluster replaces the master.
-  void add_automatic_failovers(const std::vector<std::string>& replicas) {
-    const std::string& master = masters.front();
+  void add_automatic_failovers() {
+    const std::string& master = incidents_.master;
+    const Hosts& replicas = incidents_.replicas;
     const Ms failover(failover_ms(scenario));
 
-    Faults lost = cut_off(replicas, outage_);
-    lost.push_back(on_process(model::Crash{.restart_after = outage_}, master, unreplicated_));
-    add_failover("lost replication", unreplicated_turns(), lost);
+    // A lock can make mistakes in a failover only if there is one, so all Sentinels survive.
+    add_failover("lost replication", unreplicated_turns(),
+                 joined(incidents_.lag(replicas, {after_warm_up_, outage_}),
+                        incidents_.dead_master({unreplicated_, outage_}, {}, {})));
 
     // The time of the failover is unknown, so A holds the lock again and again.
     const auto rounds = static_cast<int>(std::min<std::int64_t>(failover / percent(75) + 2, 100));
@@ -346,27 +337,9 @@ class Situations : TrialParts {
     add("return after a failover", returning, {split_off({master}, after_warm_up_, failover)});
   }
 
-  // Returns a fault that holds back the replication to `replica`, from after the warm-up.
-  FaultSpec cut_off(const std::string& replica, Duration duration) const {
-    return {model::Partition{PartitionMode::buffer}, masters.front(), replica, after_warm_up_,
-            duration};
-  }
-  Faults cut_off(const std::vector<std::string>& replicas, Duration duration) const {
-    Faults faults;
-    for (const std::string& replica : replicas) faults.push_back(cut_off(replica, duration));
-    return faults;
-  }
-
   // Returns a split between `minority` and B with all other nodes.
-  FaultSpec split_off(const std::vector<std::string>& minority, const Trigger& when,
-                      Duration duration) const {
-    std::vector<std::string> others = server_names(scenario);
-    others.insert(others.begin(), "B");
-    others.insert(others.end(), scenario.sentinels.begin(), scenario.sentinels.end());
-    for (const std::string& host : minority) std::erase(others, host);
-    return {.effect = model::Partition{.mode = PartitionMode::refuse, .groups = {minority, others}},
-            .when = when,
-            .duration = duration};
+  FaultSpec split_off(const Hosts& minority, const Trigger& when, Duration duration) const {
+    return incidents_.split({minority, {"B"}}, {when, duration});
   }
 
   // Adds the worst case of each fault on a holder. The faults at sites reach these only by luck.
@@ -416,17 +389,14 @@ class Situations : TrialParts {
   // saved.
   void add_restarts() {
     const auto add_both = [this](const Clients& clients, std::size_t grant) {
-      // Like a restart, the power loss is over before anyone can try to reconnect.
-      const model::Crash power_loss{.power_loss = true,
-                                    .restart_after = std::chrono::microseconds(1)};
       const Trigger granted = at_hit("A", Failpoint::acquired, grant);
-      add("restart during a hold", workload(clients), on_masters(model::Restart{}, "", granted));
-      add("power loss during a hold", workload(clients), on_masters(power_loss, "", granted));
+      add("restart during a hold", workload(clients), incidents_.restart(Stop::kill, granted));
+      add("power loss during a hold", workload(clients),
+          incidents_.restart(Stop::power_loss, granted));
     };
 
     // A holder that finished before the servers grant locks again would hide its loss.
-    const Ms resync(10'000);  // Redis starts a full sync after 5 s. This leaves as much again.
-    add_both({holder_for(2 * ttl + resync, long_wait), waiter(25)}, 1);
+    add_both({holder_for(2 * ttl + kResync, long_wait), waiter(25)}, 1);
 
     // A's second turn waits for as long as the servers need to recover.
     const ClientSpec two_turns = after_short_turn(holder(10));
@@ -434,7 +404,7 @@ class Situations : TrialParts {
 
     // B gets the first fencing token after the restart, because no failed attempt has used one.
     if (resource != nullptr && resource->fencing) {
-      add_both({two_turns, waiter(25, resync + percent(200))}, 2);
+      add_both({two_turns, waiter(25, kResync + percent(200))}, 2);
     }
   }
 
@@ -507,6 +477,7 @@ class Situations : TrialParts {
   }
 
   const Subject& subject_;
+  const Incidents incidents_{*this};
   const Trigger held_ = at_hit("A", Failpoint::acquired, 1, percent(10));
   const Trigger after_warm_up_ = at_hit("A", Failpoint::released, 1, kAfterWarmUp / 2);
   // When A has the lock again after its warm-up.

@@ -91,6 +91,11 @@ inline model::ErrorReply rejected_writes() {
   return {"MISCONF Errors writing to the AOF file: No space left on device", /*writes_only=*/true};
 }
 
+inline Faults joined(Faults first, const Faults& second) {
+  first.insert(first.end(), second.begin(), second.end());
+  return first;
+}
+
 // Returns `first`, followed by the steps of `second`.
 inline model::ClientSpec followed_by(model::ClientSpec first, const model::ClientSpec& second) {
   first.steps.insert(first.steps.end(), second.steps.begin(), second.steps.end());

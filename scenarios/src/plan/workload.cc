@@ -31,13 +31,18 @@ std::int64_t own_time_ms(const std::vector<Step>& steps) {
 
 }  // namespace
 
-std::int64_t failover_ms(const Scenario& scenario) {
+Duration detection_time(const Scenario& scenario) {
   Duration detection = scenario.cluster ? scenario.cluster->node_timeout : Duration();
   for (const auto& server : scenario.servers) {
     if (!server.monitor.sentinels.empty()) {
       detection = std::max(detection, server.monitor.down_after);
     }
   }
+  return detection;
+}
+
+std::int64_t failover_ms(const Scenario& scenario) {
+  const Duration detection = detection_time(scenario);
   constexpr std::int64_t kElectionMs = 3'000;
   return detection == Duration() ? 0 : to_ms(detection) + kElectionMs;
 }

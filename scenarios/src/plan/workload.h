@@ -29,6 +29,8 @@ struct Workload {
 using Ms = std::chrono::milliseconds;
 inline std::int64_t to_ms(Duration duration) { return duration / Ms(1); }
 
+// Returns after how long Sentinel or Redis Cluster takes a silent master for dead, or else 0.
+Duration detection_time(const model::Scenario& scenario);
 // Returns about how long an automatic failover takes in ms, or 0 if there can be none.
 std::int64_t failover_ms(const model::Scenario& scenario);
 

@@ -1,12 +1,11 @@
 #include "scenarios/src/replay/fixes.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
-#include <array>
 #include <bitset>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <ranges>
 #include <set>
@@ -17,12 +16,9 @@
 #include "reports/explain/explain.h"
 #include "reports/render/outcome.h"
 #include "reports/text/plain_text.h"
-#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/engine/runner.h"
 #include "scenarios/src/model/scale.h"
-#include "scenarios/src/model/text/duration.h"
 #include "scenarios/src/util/stop.h"
-#include "scenarios/src/worlds/common/lock_claims.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::replay {
@@ -31,303 +27,27 @@ namespace {
 using check::State;
 using history::Kind;
 using model::Scenario;
-using model::ServerSpec;
 using report::FixOutcome;
 
 constexpr int kTtlFactor = 3;
 
-bool acquire_mentions(const model::Protocol& protocol, std::string_view text) {
-  return std::ranges::any_of(protocol.acquire, [text](const model::ProtocolStep& step) {
-    return std::ranges::any_of(
-        step.send, [text](const auto& word) { return word.find(text) != std::string::npos; });
-  });
-}
-
-void scale_step_ttls(std::vector<model::Step>& steps, int numerator, int denominator) {
-  for (model::Step& step : steps) {
-    if (step.ttl) step.ttl = *step.ttl * numerator / denominator;
-    scale_step_ttls(step.steps, numerator, denominator);
+void add_fix(const Scenario& scenario, std::initializer_list<Remedy> remedies, const Goal& goal,
+             std::vector<Fix>& fixes) {
+  std::optional<Fix> fix(scenario);
+  for (const Remedy remedy : remedies) {
+    if (fix) fix = with_remedy(std::move(*fix), remedy, goal);
   }
+  if (fix) fixes.push_back(std::move(*fix));
 }
 
-// Each use_* function applies one fix to the scenario, and returns a description of the change, or
-// "" if the fix does not apply.
-
-std::string use_fencing(Scenario& scenario) {
-  const auto fenced = [](const auto& resource) { return resource.fencing && resource.fence_reads; };
-  if (!worlds::all_claim(scenario, &history::LockClaims::can_fence) ||
-      std::ranges::all_of(scenario.guarded, fenced)) {
-    return "";
-  }
-  scenario.lock.options.fencing = true;
-  for (auto& resource : scenario.guarded) resource.fencing = resource.fence_reads = true;
-  return "on reads and writes";
-}
-
-std::string use_watchdog(Scenario& scenario) {
-  if (scenario.lock.protocol() && scenario.lock.protocol()->renew.empty()) return "";
-  // For a user's lock, `watchdog` only describes the lock. It turns a watchdog on only if the
-  // driver supports that.
-  const model::DriverSpec* const driver = scenario.lock.driver();
-  if (driver != nullptr && !external::describe(scenario, *driver).watchdog) return "";
-  return std::exchange(scenario.lock.options.watchdog, true) ? "" : "watchdog: true";
-}
-
-std::string use_longer_ttl(Scenario& scenario) {
-  auto* const protocol = scenario.lock.protocol();
-  if (protocol && !acquire_mentions(*protocol, "$lease")) return "";
-  LockOptions& options = scenario.lock.options;
-  options.request_timeout =
-      model::request_timeout(scenario.lock);  // The default depends on the TTL.
-  options.ttl *= kTtlFactor;
-  if (options.longest_ttl) *options.longest_ttl *= kTtlFactor;
-  if (protocol) {
-    protocol->lease = options.ttl;
-    protocol->every *= kTtlFactor;
-  }
-  for (auto& client : scenario.clients) scale_step_ttls(client.steps, kTtlFactor, 1);
-  return "ttl: " + model::duration_literal(options.ttl);
-}
-
-// Makes the lock WAIT for replicas. The built-in lock gets one step stricter: if its renewals do
-// not WAIT yet, they now do. Otherwise it waits for one more replica, and at least for a majority
-// of the servers.
-std::string use_wait(Scenario& scenario) {
-  model::LockSpec& lock = scenario.lock;
-  const auto replicas =
-      std::ranges::count(scenario.servers, lock.nodes.front(), &ServerSpec::replica_of);
-  if (lock.nodes.size() > 1 || replicas == 0 || lock.driver()) return "";
-  if (lock.protocol()) {
-    if (scenario.cluster || acquire_mentions(*lock.protocol(), "WAIT")) return "";
-    // A step expects one exact reply, so it must wait for all replicas.
-    const std::string count = std::to_string(replicas);
-    const auto timeout =
-        std::chrono::ceil<std::chrono::milliseconds>(model::request_timeout(lock) / 2);
-    for (auto* steps : {&lock.protocol()->acquire, &lock.protocol()->read_acquire}) {
-      if (!steps->empty()) {
-        steps->push_back({{"WAIT", count, std::to_string(timeout.count())}, count});
-      }
-    }
-    return fmt::format("WAIT {} after acquire", count);
-  }
-  if (!std::exchange(lock.options.confirm_renewals, true)) return "confirm_renewals: true";
-  if (lock.options.replicas >= replicas) return "";
-  lock.options.replicas = std::max(lock.options.replicas + 1, static_cast<int>(replicas + 1) / 2);
-  return fmt::format("replicas: {}", lock.options.replicas);
-}
-
-std::string use_stop_on_loss(Scenario& scenario) {
-  if (!worlds::all_claim(scenario, &history::LockClaims::signals_loss) ||
-      std::ranges::all_of(scenario.clients, &model::ClientSpec::abort_on_loss)) {
-    return "";
-  }
-  for (auto& client : scenario.clients) client.abort_on_loss = true;
-  return "abort_on_loss: true";
-}
-
-std::string use_renewal_after_error(Scenario& scenario) {
-  model::Protocol* const protocol = scenario.lock.protocol();
-  if (protocol == nullptr || protocol->renew.empty()) return "";
-  return std::exchange(protocol->renew_after_error, true) ? "" : "renew_after_error: true";
-}
-
-// Half of the TTL is the longest min_hold that safely fits into a lease without a watchdog.
-std::string use_min_hold(Scenario& scenario) {
-  LockOptions& options = scenario.lock.options;
-  if (uses_drivers(scenario) || options.min_hold >= options.ttl / 2) return "";
-  options.min_hold = options.ttl / 2;
-  return "min_hold: " + model::duration_literal(options.min_hold);
-}
-
-// Combines WAIT with abort_on_loss. WAIT makes the renewals on a deposed master fail, but that
-// helps only if the holder then stops, or if the resource rejects the holder's writes.
-std::string use_wait_and_stop(Scenario& scenario) {
-  const std::string stop = use_stop_on_loss(scenario);
-  const std::string wait = stop.empty() ? "" : use_wait(scenario);
-  return wait.empty() ? "" : wait + ", " + stop;
-}
-
-std::string use_wait_and_fencing(Scenario& scenario) {
-  const std::string wait = use_wait(scenario);
-  return wait.empty() || use_fencing(scenario).empty() ? "" : wait + ", fencing: true";
-}
-
-// Makes every server sync each write to disk.
-std::string use_aof_always(Scenario& scenario) {
-  constexpr auto kAlways = model::Persistence::aof_always;
-  bool changed = false;
-  for (ServerSpec& server : scenario.servers) {
-    changed |= std::exchange(server.persistence, kAlways) != kAlways;
-  }
-
-  // A crash or restart must not override that setting.
-  for (model::FaultSpec& fault : scenario.faults) {
-    if (fault.target == scenario.guarded_server.name) continue;
-    if (auto* crash = std::get_if<model::Crash>(&fault.effect)) crash->persistence.reset();
-    if (auto* restart = std::get_if<model::Restart>(&fault.effect)) restart->persistence.reset();
-  }
-  return changed ? "appendfsync always" : "";
-}
-
-std::string use_restart_delay(Scenario& scenario) {
-  model::LockSpec& lock = scenario.lock;
-  if (!lock.is_built_in() || scenario.cluster ||
-      !lock.options.durable_nodes.value_or(lock.nodes.size() == 1)) {
-    return "";
-  }
-  lock.options.durable_nodes = false;
-  return "durable_nodes: false";
-}
-
-std::string use_drift_allowance(Scenario& scenario) {
-  if (!scenario.lock.is_built_in()) return "";
-  std::int64_t& ppm = scenario.lock.options.drift_ppm;
-  ppm = std::max<std::int64_t>(2 * ppm, 100'000);
-  return fmt::format("drift_ppm: {}", ppm);
-}
-
-// Spreads a lock on one master over three masters, which all get the faults of the first.
-std::string use_redlock(Scenario& scenario) {
-  model::LockSpec& lock = scenario.lock;
-  // Majorities do not limit a semaphore: two permits on each of three nodes admit three holders.
-  if (scenario.cluster || lock.nodes.size() > 1 || lock.permits > 1) return "";
-  // The added masters have no replicas that could acknowledge a WAIT step.
-  if (lock.protocol() && acquire_mentions(*lock.protocol(), "WAIT")) return "";
-  // With several masters, the default would add a restart delay, which is a fix of its own.
-  if (lock.is_built_in()) lock.options.durable_nodes = lock.options.durable_nodes.value_or(true);
-  const ServerSpec first = *find_server(scenario, lock.nodes.front());
-  for (int number = 2; lock.nodes.size() < 3; ++number) {
-    const std::string name = fmt::format("n{}", number);
-    if (find_server(scenario, name) != nullptr || is_client(scenario, name) ||
-        is_sentinel(scenario, name)) {
-      continue;
-    }
-    scenario.servers.emplace_back(first).name = name;
-    lock.nodes.push_back(name);
-  }
-
-  // In a split, the added masters are on the other side from the first. They have no replicas, so
-  // faults between servers do not apply to them.
-  std::vector<model::FaultSpec> copies;
-  for (model::FaultSpec& fault : scenario.faults) {
-    if (!fault.involves(first.name)) continue;
-    if (fault.is_split()) {
-      auto& groups = std::get<model::Partition>(fault.effect).groups;
-      auto& other =
-          std::ranges::count(groups.front(), first.name) > 0 ? groups.back() : groups.front();
-      other.insert(other.end(), lock.nodes.begin() + 1, lock.nodes.end());
-      continue;
-    }
-    const std::string& peer = fault.target == first.name ? fault.peer : fault.target;
-    if (fault.group || fault.is<model::Promote>() || !(peer.empty() || is_client(scenario, peer))) {
-      continue;
-    }
-    for (const std::string& added : lock.nodes | std::views::drop(1)) {
-      model::FaultSpec& copy = copies.emplace_back(fault);
-      (copy.target == first.name ? copy.target : copy.peer) = added;
-      if (auto* const restart = std::get_if<model::Restart>(&copy.effect)) {
-        restart->replica_of.clear();
-      }
-    }
-  }
-  scenario.faults.insert(scenario.faults.end(), copies.begin(), copies.end());
-
-  lock.options.replicas = 0;
-  if (lock.protocol()) {
-    lock.protocol()->quorum = true;
-    lock.protocol()->cleanup_tries = std::max(lock.protocol()->cleanup_tries, 1);
-  } else {
-    lock.algorithm = model::LockSpec::Algorithm::redlock;
-  }
-  return "two more masters";
-}
-
-bool is_promotion(const history::Event& e) { return e.is(Kind::node_promoted); }
-bool is_server_crash(const history::Event& e) { return e.is(Kind::node_crashed); }
-bool is_clock_error(const history::Event& e) { return e.changes_clock(); }
-
-struct Remedy {
-  const char* name;
-  const char* advice;
-  const char* price;
-  std::string (*apply)(Scenario&);
-  report::FixScope scope = report::FixScope::option;
-  bool (*acts_on)(const history::Event&) = nullptr;
-  bool may_refuse = false;
-};
-
-constexpr const char* kPriceOfWait = "no lock is granted while too few replicas are reachable";
-
-// The smallest change comes first.
-constexpr auto kRemedies = std::to_array<Remedy>({
-    {"renew after errors", "Keep renewing after an error", "", use_renewal_after_error},
-    {"watchdog", "Renew the lease with a watchdog", "a holder that hangs keeps the lock",
-     use_watchdog},
-    {"WAIT", "WAIT until replicas have confirmed the key", kPriceOfWait, use_wait,
-     report::FixScope::option, is_promotion, /*may_refuse=*/true},
-    {"AOF always", "Make every server sync each write to disk", "every write waits for the disk",
-     use_aof_always, report::FixScope::option, is_server_crash},
-    {"restart delay", "Keep a restarted server out of service for one TTL",
-     "it grants no lock during that time", use_restart_delay, report::FixScope::option,
-     is_server_crash},
-    {"drift allowance", "Allow for more clock drift in the lease", "each lease is shorter",
-     use_drift_allowance, report::FixScope::option, is_clock_error},
-    {"fencing", "Make the resource check fencing tokens",
-     "the resource must store the highest token that it has seen", use_fencing},
-    {"longer TTL", "Use a longer TTL", "a crashed holder blocks the lock for longer",
-     use_longer_ttl, report::FixScope::ttl},
-    {"Redlock", "Use Redlock on independent masters", "two more servers to run", use_redlock,
-     report::FixScope::deployment},
-});
-
-// Helps only a holder that keeps running while it cannot renew. If a server loses the key instead,
-// a rival can come before the holder notices.
-constexpr Remedy kStopOnLoss{"stop on loss", "Stop working once the lease is lost",
-                             "the work must be safe to interrupt", use_stop_on_loss};
-
-constexpr Remedy kMinHold{"minimum hold",
-                          "Keep the lock until every client has tried",
-                          "a client that comes later than that still runs the task again",
-                          use_min_hold,
-                          report::FixScope::option,
-                          nullptr,
-                          /*may_refuse=*/true};
-
-// Fixes that combine WAIT with a change to the application, beyond the lock's options.
-constexpr auto kFailoverPairs = std::to_array<Remedy>({
-    {"WAIT with a stop on loss",
-     "WAIT until replicas have confirmed each acquire and renewal, and stop working once the lease "
-     "is lost",
-     kPriceOfWait, use_wait_and_stop, report::FixScope::option, nullptr, /*may_refuse=*/true},
-    {"WAIT with fencing",
-     "WAIT until replicas have confirmed the key, and make the resource check fencing tokens",
-     kPriceOfWait, use_wait_and_fencing, report::FixScope::option, nullptr, /*may_refuse=*/true},
-});
-
-// Adds the remedy, unless the scenario has it already or cannot use it.
-void add_fix(const Scenario& scenario, const Remedy& remedy, std::vector<Fix>& fixes) {
-  Fix fix{remedy.name,   "",           scenario,         remedy.scope, remedy.acts_on,
-          remedy.advice, remedy.price, remedy.may_refuse};
-  fix.change = remedy.apply(fix.scenario);
-  if (fix.change.empty()) return;
-  const model::LockSpec& lock = fix.scenario.lock;
-  if (lock.is_built_in() && !validate_options("key", lock.options, lock.nodes.size()).empty()) {
-    return;
-  }
-
-  // `requires` describes the way to the violation, which a fix may rightly block.
-  fix.scenario.required_facts.clear();
-  fix.scenario.text.clear();
-  fixes.push_back(std::move(fix));
-}
-
-// Returns the name of the fix that the design limit's own remedy recommends, or "".
-std::string_view usual_fix(check::Excuse limit) {
+// Returns what the design limit's own remedy recommends, if that is a setting.
+std::optional<Remedy> usual_remedy(check::Excuse limit) {
   using enum check::Excuse;
-  if (limit == long_work) return "watchdog";
-  if (limit == failover) return "WAIT";
-  if (limit == restart) return "AOF always";
-  return limit == eviction || limit == abandoned_key ? "" : "fencing";
+  if (limit == long_work) return Remedy::watchdog;
+  if (limit == failover) return Remedy::wait;
+  if (limit == restart) return Remedy::aof_always;
+  if (limit == eviction || limit == abandoned_key) return std::nullopt;
+  return Remedy::fencing;
 }
 
 // Returns the remedy for harm after a host name has moved, which no option of the lock or the
@@ -359,20 +79,10 @@ std::string advice_for_moved_name(const history::History& history, const check::
 
 bool works(const report::TestedFix& fix) { return fix.outcome <= FixOutcome::protects_data; }
 
-// Adds the options that the driver of the scenario's lock proposes.
-void add_driver_fixes(const Scenario& scenario, std::vector<Fix>& fixes) {
-  if (!scenario.lock.driver()) return;
-  const auto options = nlohmann::json::parse(scenario.lock.driver()->options);
-  for (const std::string& change : external::describe(scenario, *scenario.lock.driver()).fixes) {
-    nlohmann::json changed = options;
-    changed.update(nlohmann::json::parse(change));
-    if (changed == options) continue;
-    Fix fix{change, "driver options", scenario};
-    fix.advice = "Set " + change;
-    std::get<model::DriverSpec>(fix.scenario.lock.implementation).options = changed.dump();
-    fix.scenario.required_facts.clear();
-    fixes.push_back(std::move(fix));
-  }
+// Returns the fix as an instruction with its price. `rest` qualifies it, and may be empty.
+std::string instruction(const report::TestedFix& fix, const std::string& rest) {
+  return fmt::format("{} ({}){}{}.{}", fix.advice, fix.change, rest.empty() ? "" : "; ", rest,
+                     fix.price.empty() ? "" : " The price: " + fix.price + ".");
 }
 
 // Returns the numbers of the faults that fired by `end` and took effect.
@@ -723,7 +433,7 @@ class FixTrial {
     slower.lock.options.ttl = fixed.lock.options.ttl;
     slower.lock.options.longest_ttl = fixed.lock.options.longest_ttl;
     slower.lock.implementation = fixed.lock.implementation;
-    for (auto& client : slower.clients) scale_step_ttls(client.steps, 1, kTtlFactor);
+    for (auto& client : slower.clients) scale_step_ttls(client.steps, 1.0 / kTtlFactor);
 
     return engine::find_seed(slower, {seed_, seeds_},
                              std::bind_front(&FixTrial::has_same_cause, this))
@@ -771,14 +481,58 @@ class FixTrial {
   std::uint64_t seeds_ = 1, violations_ = 1;
 };
 
+// Returns advice for a design limit that none of the `fixes` prevents. `usual` is the advice of the
+// vocabulary.
+std::string advice_without_fix(const Scenario& scenario,
+                               const std::vector<report::TestedFix>& fixes,
+                               const report::ViolationRun& run, const std::string& usual) {
+  // The usual remedies keep holders apart or protect data. None of them helps a waiter.
+  const check::Finding& finding = run.explanation.finding;
+  const bool is_wait =
+      finding.check == check::Check::progress || finding.check == check::Check::bounded_calls;
+  const std::optional<Remedy> remedy = usual_remedy(finding.excuse);
+  if (is_wait || !remedy) return untested(usual);
+
+  const bool applies = with_remedy(Fix(scenario), *remedy).has_value();
+  const bool has_failed = applies && !fixes.empty();
+  if (remedy == Remedy::fencing) {
+    const bool is_fenced = !scenario.guarded.empty() &&
+                           std::ranges::all_of(scenario.guarded, &model::GuardedSpec::fencing);
+    const bool is_intact = !has_damage(run.check_result) &&
+                           run.check_result[check::Check::token_order].state != State::violated;
+    if (is_fenced && is_intact) {
+      return "Fencing already protects this data. Make sure that all other work under the lock "
+             "checks the token too.";
+    }
+    if (has_failed && is_intact) {
+      return usual + " Fencing would protect the data, but does not change this run.";
+    }
+    if (!scenario.lock.is_built_in() && !scenario.lock.options.fencing) {
+      return untested(usual + " If the lock has no tokens, check a version with each write.");
+    }
+  }
+
+  // A caller can renew a lease or give the resource tokens by itself. It cannot add WAIT to a
+  // library.
+  const bool is_out_of_reach =
+      !applies && finding.is(check::Excuse::failover, check::Excuse::restart);
+  if (!has_failed && !is_out_of_reach) return untested(usual);
+  return fmt::format("This lock does not survive {}, and {}. {}", check::info(finding.excuse).harm,
+                     fixes.empty() ? "Holdfast knows no further setting against it"
+                                   : "no tested setting changes that",
+                     untested(kProtectResource));
+}
+
 }  // namespace
 
 std::vector<Fix> applicable_fixes(const Scenario& scenario) {
-  std::vector<Fix> fixes;
-  if (scenario.application) return fixes;
-  add_driver_fixes(scenario, fixes);
-  for (const Remedy& remedy : kRemedies) add_fix(scenario, remedy, fixes);
-  std::erase_if(fixes, [](const Fix& fix) { return !external::drivers_accept(fix.scenario); });
+  using enum Remedy;
+  std::vector<Fix> fixes = driver_fixes(scenario);
+  // The smallest change comes first.
+  for (const Remedy remedy : {renew_after_errors, watchdog, wait, aof_always, restart_delay,
+                              drift_allowance, fencing, longer_ttl, redlock}) {
+    add_fix(scenario, {remedy}, {.ttl = kTtlFactor * scenario.lock.options.ttl}, fixes);
+  }
   return fixes;
 }
 
@@ -787,23 +541,30 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
                                           const std::function<bool()>& should_stop) {
   if (scenario.application) return {};
   FixTrial trial(scenario, seed, check);
-  std::vector<report::TestedFix> results;
   std::vector<Fix> fixes = applicable_fixes(scenario);
+
+  // A stop on loss helps only a holder that keeps running while it cannot renew. If a server loses
+  // the key instead, a rival can come before the holder notices.
   using enum check::Excuse;
   if (trial.follows(outage, long_work, watchdog_gives_up, check::Cause::not_renewed)) {
-    add_fix(scenario, kStopOnLoss, fixes);
+    add_fix(scenario, {Remedy::stop_on_loss}, {}, fixes);
   }
-  if (trial.follows(check::Cause::early_unlock)) add_fix(scenario, kMinHold, fixes);
+  if (trial.follows(check::Cause::early_unlock)) add_fix(scenario, {Remedy::min_hold}, {}, fixes);
+
+  std::vector<report::TestedFix> results;
+  const std::optional<Fix> wait = with_remedy(Fix(scenario), Remedy::wait);
   while (results.size() < fixes.size()) {
     const auto test = [&] { results.push_back(trial.test(std::move(fixes[results.size()]))); };
     if (!util::run_unless(should_stop, test)) break;
 
+    // WAIT makes the renewals on a deposed master fail. That helps only if the holder then stops,
+    // or if the resource rejects its writes.
     const report::TestedFix& last = results.back();
     const bool is_not_enough =
         last.outcome == FixOutcome::still_violated || last.outcome == FixOutcome::moves_window;
-    if (trial.follows(check::Excuse::failover) && last.name == usual_fix(check::Excuse::failover) &&
-        is_not_enough) {
-      for (const Remedy& pair : kFailoverPairs) add_fix(scenario, pair, fixes);
+    if (trial.follows(failover) && wait && last.name == wait->name && is_not_enough) {
+      add_fix(scenario, {Remedy::wait, Remedy::stop_on_loss}, {}, fixes);
+      add_fix(scenario, {Remedy::wait, Remedy::fencing}, {}, fixes);
     }
   }
   return results;
@@ -811,6 +572,10 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
 
 void advise(const Scenario& scenario, const std::vector<report::TestedFix>& fixes,
             report::ViolationRun& run) {
+  for (check::LabelledCause& other : run.labels | std::views::drop(1)) {
+    if (other.label == check::Label::design_limit) other.remedy = untested(other.remedy);
+  }
+
   const check::Finding& finding = run.explanation.finding;
   const bool has_setting = finding.is(check::Cause::early_unlock, check::Cause::not_renewed) &&
                            !finding.is_bug() && std::ranges::any_of(fixes, works);
@@ -820,17 +585,10 @@ void advise(const Scenario& scenario, const std::vector<report::TestedFix>& fixe
       std::ranges::count(run.history.events, Kind::clock_stepped, &history::Event::kind) == 0) {
     remedy = "Monitor the rate of the servers' clocks, and make the resource check fencing tokens.";
   }
-  if (std::string advice = advice_for_moved_name(run.history, finding); !advice.empty()) {
-    remedy = std::move(advice);
+  if (const std::string advice = advice_for_moved_name(run.history, finding); !advice.empty()) {
+    remedy = untested(advice);
     return;
   }
-  // The usual fixes keep holders apart or protect data. None of them helps a waiter.
-  const bool is_wait =
-      finding.check == check::Check::progress || finding.check == check::Check::bounded_calls;
-  const std::string_view usual_name = is_wait ? "" : usual_fix(finding.excuse);
-  const auto usual = std::ranges::find(fixes, usual_name, &report::TestedFix::name);
-  const bool is_tested = usual != fixes.end();
-  const bool asks_for_fencing = usual_name == usual_fix(check::Excuse::pause);
 
   // Prefer a fix without side effects, then one on the same servers, then one that leaves no harm,
   // and then the smallest.
@@ -838,30 +596,62 @@ void advise(const Scenario& scenario, const std::vector<report::TestedFix>& fixe
     return std::tuple(!works(fix), fix.violates_another, fix.scope == report::FixScope::deployment,
                       fix.outcome, fix.scope);
   });
-  const bool is_fenced = !scenario.guarded.empty() &&
-                         std::ranges::all_of(scenario.guarded, &model::GuardedSpec::fencing);
-  const bool is_intact = !has_damage(run.check_result) &&
-                         run.check_result[check::Check::token_order].state != State::violated;
+  if (best == fixes.end() || !works(*best)) {
+    remedy = advice_without_fix(scenario, fixes, run, remedy);
+  } else if (best->outcome == FixOutcome::protects_data && !best->violates_another) {
+    remedy = instruction(*best, fmt::format("that protects the data, but leaves {}",
+                                            check::info(finding.check).harm));
+  } else {
+    remedy = instruction(*best, best->detail);
+  }
+}
 
-  if (best != fixes.end() && works(*best)) {
-    const bool has_only_data =
-        best->outcome == FixOutcome::protects_data && !best->violates_another;
-    const std::string rest = has_only_data ? fmt::format("that protects the data, but leaves {}",
-                                                         check::info(finding.check).harm)
-                                           : best->detail;
-    remedy =
-        fmt::format("{} ({}){}{}.", best->advice, best->change, rest.empty() ? "" : "; ", rest);
-    if (!best->price.empty()) remedy += " The price: " + best->price + ".";
-  } else if (asks_for_fencing && is_fenced && is_intact) {
-    remedy =
-        "Fencing already protects this data. Make sure that all other work under the lock checks "
-        "the token too.";
-  } else if (asks_for_fencing && is_tested && is_intact) {
-    remedy += " Fencing would protect the data, but does not change this run.";
-  } else if (is_tested) {
-    remedy =
-        "No tested setting prevents it and keeps the lock available. Make the resource reject "
-        "outdated writes by itself, for example with a version check.";
+std::vector<report::TestedFix> test_fixes_for_blocked_lock(const Scenario& scenario,
+                                                           const report::ViolationRun& run,
+                                                           Duration limit) {
+  // 30 s is the usual TTL of libraries with a watchdog. Half of the limit is left for the retries.
+  const Goal goal{std::min<Duration>(std::chrono::seconds(30), limit / 2), limit};
+  std::vector<Fix> fixes = driver_fixes(scenario);
+  using enum Remedy;
+  for (const Remedy remedy : {clean_up, faster_retry, faster_failover}) {
+    add_fix(scenario, {remedy}, goal, fixes);
+  }
+  if (with_remedy(Fix(scenario), watchdog)) {
+    add_fix(scenario, {shorter_ttl, watchdog}, goal, fixes);
+  } else {
+    add_fix(scenario, {shorter_ttl}, goal, fixes);
+  }
+
+  const auto fails = [&](const history::History& history, const check::CheckResult& result) {
+    return result.verdict == check::RunVerdict::out_of_budget ||
+           (violated_in(result) & ~violated_in(run.check_result)).any() ||
+           Duration(result.measured.blocked) > limit ||
+           result.grants < (history.setup.seed == run.seed ? run.check_result.grants : 1);
+  };
+  constexpr std::uint64_t kSeeds = 6;  // As many as confirm a fix for a violation, at the least.
+  std::vector<report::TestedFix> results;
+  for (const Fix& fix : fixes) {
+    const bool has_failed = engine::find_seed(fix.scenario, {run.seed, kSeeds}, fails).has_value();
+    results.push_back({fix.name, fix.change,
+                       has_failed ? FixOutcome::still_violated : FixOutcome::prevents, "",
+                       fix.scope, false, fix.advice, fix.price});
+  }
+  return results;
+}
+
+void advise_on_blocked_lock(report::ViolationRun& run) {
+  report::Blockage& blockage = run.explanation.blockage.value();
+  std::vector<std::string> sentences;
+  for (const report::TestedFix& fix : run.fixes) {
+    if (works(fix)) sentences.push_back(instruction(fix, ""));
+  }
+
+  const std::string general = untested(advice_for(blockage.kind));
+  if (sentences.empty() && !run.fixes.empty()) {
+    blockage.remedy =
+        "No tested setting frees the lock in time." + (general.empty() ? "" : " " + general);
+  } else {
+    blockage.remedy = sentences.empty() ? general : fmt::to_string(fmt::join(sentences, " Or: "));
   }
 }
 

@@ -1,4 +1,4 @@
-// Tests the usual remedies against a violation, by simulating it again with one change at a time.
+// Tests remedies against the harm of one run, by simulating it again with one change at a time.
 #pragma once
 
 #include <cstdint>
@@ -7,28 +7,14 @@
 #include <vector>
 
 #include "reports/check/vocabulary.h"
-#include "reports/history/event.h"
 #include "reports/report.h"
-#include "scenarios/src/model/model.h"
+#include "scenarios/src/replay/remedies.h"
 
 namespace holdfast::replay {
 
-struct Fix {
-  std::string name, change;  // As in report::TestedFix.
-  // The changed scenario. It has no `requires`, and its `text` is empty.
-  model::Scenario scenario;
-  report::FixScope scope = report::FixScope::option;
-  // If set, the fix can help only in a run with an event for which this returns true. In other
-  // runs, the fix merely shifts the timing.
-  bool (*acts_on)(const history::Event&) = nullptr;
-  std::string advice = {}, price = {};  // As in report::TestedFix.
-  bool may_refuse = false;              // Its price is that acquires fail during some faults.
-};
-
-// Returns the fixes that the scenario supports and does not use yet, out of: renewing after an
-// error, stopping on a loss, fencing, watchdog, longer TTL, WAIT, AOF always, restart delay, drift
-// allowance and Redlock. The selection depends on the servers, the lock and the guarded resources,
-// but not on the faults.
+// Returns the fixes that the scenario supports and does not use yet, out of those that can keep
+// holders apart or protect data. The selection depends on the servers, the lock and the guarded
+// resources, but not on the faults.
 std::vector<Fix> applicable_fixes(const model::Scenario& scenario);
 
 // Tests each of applicable_fixes(scenario), in that order, against the violation of `check` that
@@ -43,9 +29,18 @@ std::vector<report::TestedFix> test_fixes(
     const std::function<bool()>& should_stop = [] { return false; });
 
 // Replaces the usual remedy of the run's design limit by the smallest of the tested `fixes` that
-// works, with its price, or adapts it to the protection that the scenario already has. The run must
-// have its labels.
+// works, with its price, or adapts it to the protection that the scenario already has. Marks advice
+// that no fix has confirmed. The run must have its labels.
 void advise(const model::Scenario& scenario, const std::vector<report::TestedFix>& fixes,
             report::ViolationRun& run);
+
+// Tests the remedies against the blocked lock that `run` explains, and returns those that apply.
+// One prevents the harm if several seeds stay within `limit`, and violate nothing new.
+std::vector<report::TestedFix> test_fixes_for_blocked_lock(const model::Scenario& scenario,
+                                                           const report::ViolationRun& run,
+                                                           Duration limit);
+
+// Sets the remedy of a run that explains a blocked lock, from its fixes if it has any.
+void advise_on_blocked_lock(report::ViolationRun& run);
 
 }  // namespace holdfast::replay

@@ -7,9 +7,6 @@
 
 #include "reports/explain/harm.h"
 #include "scenarios/src/clients/external/capabilities.h"
-#include "scenarios/src/engine/runner.h"
-#include "scenarios/src/model/guarding_keys.h"
-#include "scenarios/src/model/text/duration.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::replay {
@@ -46,16 +43,6 @@ constexpr auto kProtections = std::to_array<Protection>({
      [](Scenario& s) { return switch_off(s.servers, &model::ServerSpec::persistence); }},
 });
 
-// Returns true if the lock has a watchdog, or one that a setting turns on.
-bool can_have_watchdog(const Scenario& scenario) {
-  if (const model::Protocol* const protocol = scenario.lock.protocol()) {
-    return !protocol->renew.empty();
-  }
-  const model::DriverSpec* const driver = scenario.lock.driver();
-  return driver == nullptr || scenario.lock.options.watchdog ||
-         external::describe(scenario, *driver).watchdog;
-}
-
 }  // namespace
 
 std::string what_saved_run(const Scenario& scenario, std::uint64_t seed) {
@@ -75,43 +62,6 @@ std::string what_saved_run(const Scenario& scenario, std::uint64_t seed) {
                         report::what_happened(harms, scenario.lock.permits > 1));
   }
   return text;
-}
-
-std::string remedy_for_blocked_lock(const Scenario& scenario, std::uint64_t seed, Duration limit) {
-  // 30 s is the usual TTL of libraries with a watchdog. Half of the limit is left for the retries.
-  const Duration ttl = std::chrono::floor<std::chrono::seconds>(
-      std::min<Duration>(std::chrono::seconds(30), limit / 2));
-  const auto has_own_ttl = [](const model::Step* step) { return step->ttl.has_value(); };
-  if (ttl <= Duration() || ttl >= scenario.lock.options.ttl || !can_have_watchdog(scenario) ||
-      std::ranges::any_of(all_steps(scenario), has_own_ttl)) {
-    return "";
-  }
-
-  Scenario fixed = scenario;
-  model::LockSpec& lock = fixed.lock;
-  lock.options.ttl = ttl;
-  lock.options.watchdog = true;
-  if (model::Protocol* const protocol = lock.protocol()) {
-    protocol->lease = ttl;
-    protocol->every = ttl / 3;
-  }
-  if (!validate_options("key", lock.options, lock.nodes.size()).empty() ||
-      !external::drivers_accept(fixed)) {
-    return "";
-  }
-
-  const std::uint32_t grants = simulated::SimRun(scenario).run(seed).grants;
-  const auto fails = [&](const history::History& history, const check::CheckResult& result) {
-    const bool is_finished = result.verdict >= check::RunVerdict::vacuous;
-    return !is_finished || Duration(result.measured.blocked) > limit ||
-           result.grants < (history.setup.seed == seed ? grants : 1);
-  };
-  constexpr std::uint64_t kSeeds = 6;  // As many as confirm a fix for a violation, at the least.
-  if (engine::find_seed(fixed, {seed, kSeeds}, fails)) return "";
-  return fmt::format(
-      "Use a shorter TTL with a watchdog (ttl: {}, watchdog: true). The price: a holder that is "
-      "paused for that long loses the lock.",
-      model::duration_literal(ttl));
 }
 
 }  // namespace holdfast::replay

@@ -12,9 +12,4 @@ namespace holdfast::replay {
 // watchdog, this run has two holders." Each begins with a space. The seed must have no violation.
 std::string what_saved_run(const model::Scenario& scenario, std::uint64_t seed);
 
-// Returns advice for a seed that leaves the lock blocked for longer than `limit`. Returns "" unless
-// a shorter TTL with a watchdog meets that limit, and brings no violation.
-std::string remedy_for_blocked_lock(const model::Scenario& scenario, std::uint64_t seed,
-                                    Duration limit);
-
 }  // namespace holdfast::replay

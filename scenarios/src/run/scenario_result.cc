@@ -16,6 +16,7 @@
 #include "scenarios/src/run/expectations.h"
 #include "scenarios/src/run/negative_controls.h"
 #include "scenarios/src/util/stop.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::run {
 namespace {
@@ -54,26 +55,30 @@ std::string first_setback(const history::History& history) {
   return failure;
 }
 
-// Says what has kept a traced run safe, and what would keep the lock from being blocked for long.
-void explain_settings(const model::Scenario& scenario, const RunPlan& plan,
-                      const engine::Tally& tally, report::ScenarioResult& result) {
-  const Duration limit = longest_blocked_time(scenario);
-  if (result.violations.empty() && Duration(tally.blocked) > limit &&
-      (plan.always_test_fixes || !uses_drivers(scenario))) {
-    result.blocked_remedy = replay::remedy_for_blocked_lock(scenario, tally.blocked_seed, limit);
-  }
-
+// Says what has kept a traced run safe.
+void explain_safe_traces(const model::Scenario& scenario, const RunPlan& plan,
+                         report::ScenarioResult& result) {
   for (report::ViolationRun& run : result.traces) {
-    if (run.check_result.verdict != check::RunVerdict::no_violation) continue;
-    std::string& sentence = run.explanation.sentence;
-    if (plan.always_test_fixes || is_fast_to_replay(run.history, false)) {
-      sentence += replay::what_saved_run(scenario, run.seed);
-    }
-    if (!result.blocked_remedy.empty()) {
-      sentence += " But the lock was blocked for long. " + result.blocked_remedy;
-    }
-    run.explanation.summary.headline = sentence;
+    const bool is_safe = run.check_result.verdict == check::RunVerdict::no_violation;
+    if (!is_safe || !(plan.always_test_fixes || is_fast_to_replay(run.history, false))) continue;
+    run.explanation.sentence += replay::what_saved_run(scenario, run.seed);
+    run.explanation.summary.headline = run.explanation.sentence;
   }
+}
+
+// Adds the run in which the lock was blocked for longest, with the fixes that free it.
+void add_simulated_blocked_run(const model::Scenario& scenario, const RunPlan& plan,
+                               std::uint64_t seed, report::ScenarioResult& result) {
+  const history::Nanos focus = simulated::SimRun(scenario).run(seed).measured.blocked_at;
+  report::ViolationRun run = replay::record_run(scenario, seed, focus);
+  run.reproduce = plan.rerun_command(seed);
+  if (run.check_result.measured.waiter == 0) return;  // A forged shard can name any seed.
+
+  run.explanation = report::explain_blocked_lock(run.history, run.check_result.measured);
+  if (plan.always_test_fixes || !uses_drivers(scenario)) {
+    run.fixes = replay::test_fixes_for_blocked_lock(scenario, run, longest_blocked_time(scenario));
+  }
+  add_blocked_run(std::move(run), result);
 }
 
 using check::Check;
@@ -156,10 +161,27 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
         std::ranges::find(result.violations, plan.first_seed, &report::ViolationRun::seed);
     result.traces = {as_trace(known == result.violations.end() ? record(plan.first_seed) : *known)};
   }
-  if (!scenario.application && !stop) explain_settings(scenario, plan, tally, result);
+  if (!scenario.application && !stop) {
+    explain_safe_traces(scenario, plan, result);
+    if (needs_blocked_run(scenario, tally, result)) {
+      add_simulated_blocked_run(scenario, plan, tally.blocked_seed, result);
+    }
+  }
 
   result.seconds = tally.seconds + engine::seconds_since(start);
   return result;
+}
+
+bool needs_blocked_run(const model::Scenario& scenario, const engine::Tally& tally,
+                       const report::ScenarioResult& result) {
+  return result.is_blocked_too_long ||
+         (result.violations.empty() && Duration(tally.blocked) > longest_blocked_time(scenario));
+}
+
+void add_blocked_run(report::ViolationRun run, report::ScenarioResult& result) {
+  replay::advise_on_blocked_lock(run);
+  std::erase_if(result.traces, [&](const auto& trace) { return trace.seed == run.seed; });
+  result.traces.push_back(as_trace(std::move(run)));
 }
 
 report::ViolationRun as_trace(report::ViolationRun run) {

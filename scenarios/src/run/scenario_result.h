@@ -53,4 +53,10 @@ std::vector<report::ViolationRun> witness_runs(
     const std::function<report::RedundantFaults(const report::ViolationRun&, check::Check)>&
         redundant = {});
 
+// Returns true if the lock was blocked beyond "max_blocked", or for minutes without a violation.
+bool needs_blocked_run(const model::Scenario& scenario, const engine::Tally& tally,
+                       const report::ScenarioResult& result);
+// Adds a run that explains a blocked lock, with its remedy. It replaces a trace of the same seed.
+void add_blocked_run(report::ViolationRun run, report::ScenarioResult& result);
+
 }  // namespace holdfast::run

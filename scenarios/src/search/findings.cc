@@ -237,8 +237,8 @@ void complete_finding(const plan::Subject& subject, const SearchOptions& options
   if (tests_fixes && example.is_explained && deserves_replays(subject, example) &&
       !options.should_stop()) {
     if_time_remains([&] { add_tested_fixes(subject, *found, options, example); });
-    replay::advise(*found, example.fixes, example.run);
   }
+  if (example.is_explained) replay::advise(*found, example.fixes, example.run);
   if (tests_fixes && options.should_stop()) example.complete = false;
 
   // The file starts with a comment that explains it.

@@ -503,10 +503,11 @@ class Shrinker {
       if (is_one_of(key, {"retry", "wait_per_call"})) continue;  // They belong to "on_failure".
       if (key == "until" && needs_limit_) continue;
 
-      const bool optional = is_one_of(
-          key, {"abort_on_loss", "until", "on_failure", "ttl", "after", "nth", "count", "thread",
-                "power_loss", "restart_after", "direction", "mode", "reset", "throws",
-                "unless_lost", "old_master_returns_after", "old_master_demoted_after"});
+      const bool optional =
+          is_one_of(key, {"abort_on_loss", "until", "on_failure", "ttl", "after", "nth", "count",
+                          "thread", "power_loss", "restart_after", "direction", "mode", "reset",
+                          "throws", "unless_lost", "old_master_returns_after",
+                          "old_master_demoted_after", "replicas_follow_after"});
       const bool is_lock_mode = key == "mode" && parent.contains("acquire");
       const auto erase = [&](Json& object) {
         object.erase(key);

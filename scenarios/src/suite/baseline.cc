@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <climits>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -25,8 +26,10 @@ using plan::Subject;
 using Json = nlohmann::ordered_json;
 using TextByName = std::map<std::string, std::string>;
 
-constexpr int kBaselineFormat = 2;
-constexpr const char *kNotTested = "not tested", *kForEverText = "for ever";
+constexpr int kBaselineFormat = 3;
+constexpr const char *kNotTested = "not tested", *kForEverText = "for ever",
+                     *kUntilRepairedText = "until repaired";
+constexpr std::string_view kBeforeForm = ": ";  // As in "failover: planned failover".
 
 // Adds the members of nested objects under names such as "servers.n1.persistence".
 void add_settings(const std::string& name, const Json& value, TextByName& settings) {
@@ -87,10 +90,14 @@ std::string row_text(Row row, const std::optional<Figures>& figures) {
   if (!figures) return Json(kNotTested).dump();
   const std::string size = Json(model::duration_literal(figures->tolerance)).dump();
   std::string holders = Json(figures->has_one_holder).dump();
-  if (info(row).has_size) holders = figures->has_one_holder ? R"(true, "tried": )" + size : size;
+  if (info(row).has_size) {
+    const char* const key = figures->is_bounded ? "completed" : "tried";
+    holders = figures->has_one_holder ? fmt::format(R"(true, "{}": {})", key, size) : size;
+  }
+  if (figures->servers > 0) holders += fmt::format(R"(, "servers": {})", figures->servers);
 
-  const std::string blocked =
-      figures->blocked == kForEver ? kForEverText : model::duration_literal(figures->blocked);
+  std::string blocked = figures->blocked == kForEver ? kForEverText : kUntilRepairedText;
+  if (figures->blocked < kUntilRepaired) blocked = model::duration_literal(figures->blocked);
   return fmt::format(R"({{ "one_holder": {}, "data": "{}", "blocked": "{}" }})", holders,
                      name(figures->data), blocked);
 }
@@ -117,21 +124,30 @@ const std::vector<model::Member>& members_of(model::Fields& fields, const char* 
 std::optional<Figures> read_row(const RowInfo& row, const model::Value& value,
                                 model::Errors& errors) {
   static const model::ObjectKeys keys{
-      "", "a row", {"one_holder", "tried", "data", "blocked"}, {"one_holder", "data", "blocked"}};
+      "",
+      "a row",
+      {"one_holder", "tried", "completed", "servers", "data", "blocked"},
+      {"one_holder", "data", "blocked"}};
   static const model::EnumNames<Data> states{kDataNames[0], kDataNames[1], kDataNames[2],
                                              kDataNames[3], kDataNames[4]};
   if (value.text == kNotTested) return std::nullopt;
 
   Figures figures{.has_one_holder = false, .blocked = kForEver};
   model::Fields fields(value, keys, errors);
-  if (row.has_size && !fields.has("tried")) {
+  if (row.has_size && !fields.has("tried") && !fields.has("completed")) {
     fields.read("one_holder", figures.tolerance, model::LowerBound::zero);
   } else {
     fields.read("one_holder", figures.has_one_holder);
     fields.read("tried", figures.tolerance, model::LowerBound::above_zero);
+    fields.read("completed", figures.tolerance, model::LowerBound::above_zero);
+    figures.is_bounded = figures.has_one_holder && fields.has("completed");
   }
+  fields.read("servers", figures.servers, 1, INT_MAX);
   fields.read("data", figures.data, states);
-  if (fields.has("blocked") && fields.find("blocked")->text != kForEverText) {
+  const std::string blocked = fields.has("blocked") ? fields.find("blocked")->text : "";
+  if (blocked == kUntilRepairedText) {
+    figures.blocked = kUntilRepaired;
+  } else if (blocked != kForEverText) {
     fields.read("blocked", figures.blocked, model::LowerBound::zero);
   }
   return figures;
@@ -141,8 +157,8 @@ std::optional<Figures> read_row(const RowInfo& row, const model::Value& value,
 // tolerance is rounded by up to 2 %, and jitter moves it by some milliseconds, so 5 % and 10 ms
 // mean nothing.
 bool tolerates_less(const Figures& one, const Figures& other) {
-  if (one.has_one_holder) return false;
-  if (other.has_one_holder) return true;
+  if (one.has_one_holder != other.has_one_holder) return other.has_one_holder;
+  if (one.limit() == kForEver) return false;
   return one.tolerance < other.tolerance - other.tolerance / 20 - Ms(10);
 }
 
@@ -172,20 +188,20 @@ ByColumn<Change> changes_between(const Figures& before, const Figures& now, Dura
   return changes;
 }
 
-void compare_row(const Baseline& baseline, TableRow& row) {
-  if (baseline.rows.contains(row.id)) row.before = baseline.rows.at(row.id);
-  const std::optional<Figures>& now = row.measured.figures;
-  if (row.before && now) {
-    row.changes = changes_between(*row.before, *now, baseline.retry);
+// Sets the changes of a form whose `before` is set.
+void compare_form(Duration retry, TableRow& form) {
+  const std::optional<Figures>& now = form.measured.figures;
+  if (form.before && now) {
+    form.changes = changes_between(*form.before, *now, retry);
   } else if (now) {
-    row.changes.values.fill(Change::added);
-  } else if (row.before && !row.measured.is_filtered) {
-    row.changes.values.fill(Change::worse);
+    form.changes.values.fill(Change::added);
+  } else if (form.before && !form.measured.is_filtered) {
+    form.changes.values.fill(Change::worse);
   }
 
-  // Some of a row's runs can show that it is worse. Any other statement needs all of them.
-  for (Change& change : row.changes.values) {
-    if (row.is_partial() && change != Change::worse) change = Change::none;
+  // Some of a form's runs can show that it is worse. Any other statement needs all of them.
+  for (Change& change : form.changes.values) {
+    if (form.is_partial() && change != Change::worse) change = Change::none;
   }
 }
 
@@ -200,16 +216,19 @@ Baseline make_baseline(const Subject& subject, const Table& table) {
   Baseline baseline{settings_of(subject), versions_of(subject.scenario), table.job.length,
                     table.retry};
   for (const TableRow& row : table.rows) {
-    if (row.applies) baseline.rows[row.id] = row.measured.figures;
+    if (row.applies) baseline.rows[row.id] = recorded_forms(row);
   }
   return baseline;
 }
 
 std::string baseline_text(const Baseline& baseline) {
   std::vector<std::pair<std::string, std::string>> rows;
-  rows.reserve(baseline.rows.size());
-  for (const auto& [row, figures] : baseline.rows) {
-    rows.emplace_back(info(row).name, row_text(row, figures));
+  for (const auto& [row, forms] : baseline.rows) {
+    for (const auto& [form, figures] : forms) {
+      rows.emplace_back(
+          fmt::format("{}{}{}", info(row).name, form.empty() ? "" : kBeforeForm, form),
+          row_text(row, figures));
+    }
   }
   return fmt::format(
       "{{\n  \"holdfast_baseline\": {},\n  \"work\": \"{}\",\n  \"retry\": \"{}\",\n"
@@ -229,10 +248,11 @@ std::variant<Baseline, model::ParseError> parse_baseline(const std::string& text
 
   if (const auto document = model::read_document(text, file, errors)) {
     const model::Value* const version = document->find("holdfast_baseline");
-    if (version != nullptr && version->integer == 1) {
-      return model::ParseError{version->origin,
-                               "this baseline is from Holdfast 0.7.0, whose table had other rows",
-                               R"(set "work" in the lock file, and record it again with --update)"};
+    if (version != nullptr && (version->integer == 1 || version->integer == 2)) {
+      return model::ParseError{
+          version->origin,
+          "this baseline is from Holdfast 0.8.0 or earlier, whose table had other rows",
+          R"(set "work" in the lock file, and record it again with --update)"};
     }
 
     model::Fields fields(*document, keys, errors);
@@ -241,8 +261,11 @@ std::variant<Baseline, model::ParseError> parse_baseline(const std::string& text
     fields.read("work", baseline.work, model::LowerBound::above_zero);
     fields.read("retry", baseline.retry, model::LowerBound::above_zero);
     for (const model::Member& one : members_of(fields, "rows")) {
-      if (const RowInfo* const row = find_row(one.key)) {
-        baseline.rows[row->id] = read_row(*row, one.value, errors);
+      const std::size_t end = one.key.find(kBeforeForm);
+      if (const RowInfo* const row = find_row(one.key.substr(0, end))) {
+        const std::string form =
+            end == one.key.npos ? "" : one.key.substr(end + kBeforeForm.size());
+        baseline.rows[row->id].push_back({form, read_row(*row, one.value, errors)});
       } else {
         errors.add(one.origin, R"(the table has no row "{}")", one.key);
       }
@@ -262,25 +285,55 @@ std::variant<Baseline, model::ParseError> parse_baseline(const std::string& text
 }
 
 bool is_blocked_longer(Duration now, Duration before, Duration retry) {
-  if (before == kForEver) return false;
+  if (before >= kUntilRepaired) return now > before;
   // Rounding can make two times that are nearly equal differ by one step.
   return now > before + before / 10 + std::max<Duration>(check::kPolls * retry, Ms(100));
 }
 
-void compare(const Subject& subject, const Baseline& baseline, Table& table) {
-  for (const auto& [id, figures] : baseline.rows) {
-    const bool is_lost = figures && std::ranges::count(table.rows, id, &TableRow::id) == 0;
-    if (is_lost && !table.is_filtered) table.rows.push_back({.id = id, .applies = false});
-  }
-  for (TableRow& row : table.rows) compare_row(baseline, row);
-
+std::vector<std::string> differences(const Subject& subject, Duration work,
+                                     const Baseline& baseline) {
   const auto job_setting = [](Duration length) {
     return TextByName{{"work", Json(model::duration_literal(length)).dump()}};
   };
-  add_differences(job_setting(baseline.work), job_setting(table.job.length),
-                  table.differences.emplace());
-  add_differences(baseline.settings, settings_of(subject), *table.differences);
-  add_differences(baseline.versions, versions_of(subject.scenario), *table.differences);
+  std::vector<std::string> all;
+  add_differences(job_setting(baseline.work), job_setting(work), all);
+  add_differences(baseline.settings, settings_of(subject), all);
+  add_differences(baseline.versions, versions_of(subject.scenario), all);
+  return all;
+}
+
+std::vector<RecordedForm> recorded_forms(const TableRow& row) {
+  std::vector<RecordedForm> forms;
+  for (const TableRow& form : row.forms) {
+    if (!form.applies) continue;
+    forms.push_back(
+        {form.form_name(), row.measured.figures ? form.measured.figures : std::nullopt});
+  }
+  return forms;
+}
+
+void compare(const std::vector<RecordedForm>& before, Duration retry, TableRow& row) {
+  for (const auto& [name, figures] : before) {
+    if (!figures) continue;
+    row.before = row.before ? worst_of(*row.before, *figures) : *figures;
+
+    const auto form = std::ranges::find(row.forms, name, &TableRow::form_name);
+    if (form != row.forms.end()) {
+      form->before = figures;
+    } else if (!row.measured.is_filtered) {
+      row.forms.push_back(
+          {.id = row.id, .applies = false, .compliance = row.compliance, .before = figures});
+      row.forms.back().measured.form.values.fill(name);
+    }
+  }
+
+  for (TableRow& form : row.forms) {
+    if (!row.measured.figures) form.measured.figures.reset();
+    compare_form(retry, form);
+    for (const Column column : kColumns) {
+      row.changes[column] = std::max(row.changes[column], form.changes[column]);
+    }
+  }
 }
 
 }  // namespace holdfast::suite

@@ -13,12 +13,17 @@
 
 namespace holdfast::suite {
 
+struct RecordedForm {
+  std::string name;
+  std::optional<Figures> figures;  // Empty if it was not tested.
+};
+
 struct Baseline {
   // These map names such as "lock.fencing" or "Holdfast" to JSON text. They only explain a change.
   std::map<std::string, std::string> settings = {}, versions = {};
-  Duration work{};                                  // The job's length.
-  Duration retry{};                                 // See is_blocked_longer().
-  std::map<Row, std::optional<Figures>> rows = {};  // A row that was not tested has no figures.
+  Duration work{};   // The job's length.
+  Duration retry{};  // See is_blocked_longer().
+  std::map<Row, std::vector<RecordedForm>> rows = {};
 };
 
 std::string baseline_path(const plan::Subject& subject);
@@ -26,7 +31,7 @@ std::string baseline_path(const plan::Subject& subject);
 // Returns the baseline that records `table`, which must not be filtered.
 Baseline make_baseline(const plan::Subject& subject, const Table& table);
 
-// Returns the text of a baseline's file, which has one line for each row and each setting.
+// Returns the text of a baseline's file, which has one line for each form and each setting.
 std::string baseline_text(const Baseline& baseline);
 // Returns the baseline in `text`, or its first error. `file` is the name for that error.
 std::variant<Baseline, model::ParseError> parse_baseline(const std::string& text,
@@ -37,8 +42,15 @@ std::variant<Baseline, model::ParseError> parse_baseline(const std::string& text
 // and clients.
 bool is_blocked_longer(Duration now, Duration before, Duration retry);
 
-// Marks how each cell of the subject's table differs from the baseline. A cell or a row that is no
-// longer tested is worse. Adds the rows that the table has lost, unless it is filtered.
-void compare(const plan::Subject& subject, const Baseline& baseline, Table& table);
+// Returns the settings and versions that differ from those of the baseline, each as in
+// "lock.fencing: true -> false". `work` is the length of the job now.
+std::vector<std::string> differences(const plan::Subject& subject, Duration work,
+                                     const Baseline& baseline);
+
+std::vector<RecordedForm> recorded_forms(const TableRow& row);
+
+// Marks how each cell of each form differs from `before`, and adds the forms that the row has lost.
+// A cell or a form that is no longer tested is worse. `retry` is that of `before`.
+void compare(const std::vector<RecordedForm>& before, Duration retry, TableRow& row);
 
 }  // namespace holdfast::suite

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "reports/check/thresholds.h"
 #include "reports/explain/harm.h"
 #include "reports/render/escape.h"
 #include "reports/text/plain_text.h"
@@ -77,23 +78,44 @@ std::string scenario_text(const plan::Subject& subject, const model::Scenario& s
   return comment + subject.file_text(plan::trial_text(scenario), keys.dump());
 }
 
+// Returns a limit that the row's blocked time exceeds, or nullopt if that time is of no concern.
+std::optional<Duration> exceeded_limit(const plan::Subject& subject, const TableRow& row) {
+  const Duration blocked = row.measured.witnesses[Column::blocked]->seen.blocked;
+  if (blocked > row.max_blocked.value_or(kForEver)) return row.max_blocked;
+  if (row.regresses(Column::blocked) && row.before && blocked > row.before->blocked) {
+    return std::max<Duration>(row.before->blocked, Ms(1));
+  }
+  const Duration negligible(
+      check::negligible_blocked_time(subject.scenario.lock.options.ttl.count()));
+  return blocked > negligible ? std::optional(negligible) : std::nullopt;
+}
+
 CellEvidence evidence_of(const plan::Subject& subject, const TableRow& row,
                          const WitnessPtr& witness, const std::vector<Column>& columns) {
   const auto shows = [&](Column column) { return std::ranges::count(columns, column) > 0; };
   std::string name = row.name();
+  if (row.forms.empty()) name += " " + row.form_name();
   if (!shows(Column::data)) name += shows(Column::holders) ? " holders" : " blocked";
 
   const model::Scenario scenario = with_check_for_damage(*witness);
   const check::Measurement& measured = witness->seen.measured;
-  CellEvidence evidence{report::file_name(name),
-                        columns,
-                        {},
-                        replay::record_run(scenario, witness->seed, measured.blocked_from)};
+  const bool is_about_blocking = columns == std::vector{Column::blocked};
+  CellEvidence evidence{
+      report::file_name(name),
+      columns,
+      {},
+      replay::record_run(scenario, witness->seed,
+                         is_about_blocking ? measured.blocked_at : measured.blocked_from)};
 
   report::ViolationRun& run = evidence.run;
   std::string& headline = run.explanation.summary.headline;
-  run.is_trace = !witness->seen.has_harm() || columns == std::vector{Column::blocked};
-  if (!run.is_trace) {
+  run.is_trace = !witness->seen.has_harm() || is_about_blocking;
+  const std::optional<Duration> limit = exceeded_limit(subject, row);
+  if (is_about_blocking && limit) {
+    evidence.max_blocked = *limit;
+    run.explanation = report::explain_blocked_lock(run.history, measured);
+    replay::advise_on_blocked_lock(run);
+  } else if (!run.is_trace) {
     run.explanation = report::explain(run.history, run.check_result, damage_in(run.check_result));
     replay::add_labels(scenario, run);
     replay::advise(scenario, {}, run);
@@ -107,22 +129,38 @@ CellEvidence evidence_of(const plan::Subject& subject, const TableRow& row,
   return evidence;
 }
 
-}  // namespace
-
 std::vector<CellEvidence> evidence_for(const plan::Subject& subject, const TableRow& row) {
   ByColumn<WitnessPtr> witnesses = row.measured.witnesses;
   if (row.measured.unfinished_job && row.measured.figures.value().has_one_holder) {
     witnesses[Column::holders] = row.measured.unfinished_job;
   }
 
+  // A blocked lock has its own explanation, even if the same run shows another cell.
+  const bool is_blocked = exceeded_limit(subject, row).has_value();
+  const auto share_evidence = [&](Column one, Column other) {
+    const bool is_apart = is_blocked && (one == Column::blocked) != (other == Column::blocked);
+    return witnesses[one] == witnesses[other] && !is_apart;
+  };
+
   std::vector<CellEvidence> all;
   for (const Column first : kColumns) {
     std::vector<Column> columns;
     std::ranges::copy_if(kColumns, std::back_inserter(columns),
-                         [&](Column other) { return witnesses[other] == witnesses[first]; });
+                         [&](Column other) { return share_evidence(first, other); });
     if (columns[0] == first) all.push_back(evidence_of(subject, row, witnesses[first], columns));
   }
   return all;
+}
+
+}  // namespace
+
+void add_evidence(const plan::Subject& subject, TableRow& row) {
+  row.evidence = evidence_for(subject, row);
+  for (TableRow& form : row.forms) {
+    if (&form == &row.failing_part() && form.measured.figures) {
+      form.evidence = evidence_for(subject, form);
+    }
+  }
 }
 
 std::string harm_text(const check::Measurement& measured) {

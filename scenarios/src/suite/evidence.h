@@ -8,9 +8,9 @@
 
 namespace holdfast::suite {
 
-// Returns one piece of evidence for each distinct run. The row must have figures. Throws like
-// SimRun::run().
-std::vector<CellEvidence> evidence_for(const plan::Subject& subject, const TableRow& row);
+// Adds one piece of evidence for each distinct run behind the row's cells. If the row fails because
+// of a form, that gets evidence too. The row must have figures. Throws like SimRun::run().
+void add_evidence(const plan::Subject& subject, TableRow& row);
 
 // Describes one run: "two holders, data protected, lock blocked for 216 ms".
 std::string harm_text(const check::Measurement& measured);

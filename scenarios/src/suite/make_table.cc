@@ -6,16 +6,34 @@
 #include "scenarios/src/util/stop.h"
 
 namespace holdfast::suite {
+namespace {
+
+// Compares a row with the baseline. A row that no longer applies is added, unless the table is
+// filtered.
+void compare_with(const Baseline& baseline, Row id, bool is_filtered,
+                  std::optional<TableRow>& row) {
+  const auto recorded = baseline.rows.find(id);
+  const auto before =
+      recorded == baseline.rows.end() ? std::vector<RecordedForm>() : recorded->second;
+  const bool was_tested =
+      std::ranges::any_of(before, [](const auto& form) { return form.figures.has_value(); });
+  if (!row && was_tested && !is_filtered) row = {.id = id, .applies = false};
+  if (row) compare(before, baseline.retry, *row);
+}
+
+}  // namespace
 
 std::optional<Table> make_table(const plan::Subject& subject, Job job, const std::set<Row>& only,
+                                const std::optional<Baseline>& baseline,
                                 const search::SearchOptions& options) {
   const model::Scenario& scenario = subject.scenario;
   Table table{.job = job,
               .ttl = scenario.lock.options.ttl,
               .retry = scenario.lock.options.retry,
-              .max_blocked = scenario.max_blocked,
+              .limits_all_rows = scenario.max_blocked.has_value(),
               .is_semaphore = scenario.lock.permits > 1,
               .is_filtered = options.filter.removes_planned_trials() || !only.empty()};
+  if (baseline) table.differences = differences(subject, job.length, *baseline);
 
   options.on_progress("measuring the job without a fault");
   std::optional<Meter> meter;
@@ -32,7 +50,8 @@ std::optional<Table> make_table(const plan::Subject& subject, Job job, const std
 
     // No other row means anything if the job fails, so that is always shown.
     if (!is_wanted && !row.value().misses(Column::holders)) return std::nullopt;
-    if (row && row->measured.figures) row->evidence = evidence_for(subject, *row);
+    if (baseline) compare_with(*baseline, wanted.id, table.is_filtered, row);
+    if (row && row->measured.figures) add_evidence(subject, *row);
     return row;
   };
   const auto add = [&](std::uint64_t, std::optional<TableRow> row) {

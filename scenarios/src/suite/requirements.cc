@@ -13,8 +13,9 @@ namespace {
 bool is_survived(const TableRow& row, const Figures& figures, const model::Requirement& wanted) {
   // Long work is no fault. A job that is stopped, or whose write is rejected, is not done.
   if (row.measured.unfinished_job) return false;
-  if (figures.data == Data::fenced && row.id != Row::long_work) return true;
-  return figures.has_one_holder || (wanted.size && figures.tolerance >= *wanted.size);
+  if (figures.data == Data::fenced && info(row.id).has_fault) return true;
+  if (wanted.servers > 0) return figures.servers >= wanted.servers;
+  return figures.limit() >= wanted.size.value_or(kForEver);
 }
 
 // Returns true if the job finishes with one holder. If it does not because of a bug, that finding
@@ -29,7 +30,38 @@ bool fits_job(const RowMeasurement& measured) {
 
 Compliance compliance_of(bool is_met) { return is_met ? Compliance::met : Compliance::missed; }
 
+std::optional<model::Requirement> entry_for(Row id, const std::vector<model::Requirement>& all) {
+  const auto found = std::ranges::find(all, info(id).name, &model::Requirement::row);
+  return found == all.end() ? std::nullopt : std::optional(*found);
+}
+
+// Returns what is wrong with the size in an entry of "survives", or "".
+std::string size_problem(const model::Requirement& entry, const RowInfo& row, const Stage& stage) {
+  if (entry.servers > 0 && row.has_size) return R"(has a time as its size; write one such as "2s")";
+  if (entry.size && row.counts_servers)
+    return "has a number of servers as its size; write one such as 1";
+  if ((entry.size && !row.has_size) || (entry.servers > 0 && !row.counts_servers)) {
+    return "has no size; write true";
+  }
+
+  const int most = forms_of(row.id, stage).back().servers;
+  if (entry.servers <= most) return "";
+  return fmt::format("is {}, but a minority of {} masters is at most {}; add masters, or lower it",
+                     entry.servers, stage.parts.masters.size(), most);
+}
+
 }  // namespace
+
+std::string row_suggestion(std::string_view name, const std::vector<std::string>& known) {
+  if (name == "stale replica") return R"(; it is now a form of "split brain")";
+  if (name == "name moves") return R"(; it is now a form of "failover" and of "split brain")";
+  return model::suggestion(name, known);
+}
+
+bool is_required(const model::Scenario& lock_file, Row id) {
+  return id == Row::no_fault || lock_file.max_blocked || entry_for(id, lock_file.survives) ||
+         entry_for(id, lock_file.max_blocked_in_rows);
+}
 
 std::vector<Row> applicable_rows(const plan::Subject& subject) {
   const Stage stage(subject);
@@ -40,41 +72,46 @@ std::vector<Row> applicable_rows(const plan::Subject& subject) {
   return rows;
 }
 
-std::vector<model::ParseError> check_survives(const plan::Subject& subject) {
-  if (subject.scenario.survives.empty()) return {};
+std::vector<model::ParseError> check_requirements(const plan::Subject& subject) {
+  const model::Scenario& file = subject.scenario;
+  if (file.survives.empty() && file.max_blocked_in_rows.empty()) return {};
+  const Stage stage(subject);
   std::vector<std::string> names;
-  for (const Row row : applicable_rows(subject)) {
-    if (row != Row::no_fault) names.emplace_back(info(row).name);
+  for (const RowInfo& row : kRows) {
+    if (row.id != Row::no_fault && !forms_of(row.id, stage).empty()) names.emplace_back(row.name);
   }
 
   std::vector<model::ParseError> errors;
-  for (const model::Requirement& one : subject.scenario.survives) {
+  const auto check = [&](const model::Requirement& one, bool is_limit) {
     const RowInfo* const row = find_row(one.row);
     std::string problem;
-    if (row == nullptr || row->id == Row::no_fault) {
-      problem = "is no fault of the table" + model::suggestion(one.row, names);
-    } else if (std::ranges::count(names, one.row) == 0) {
+    if (row == nullptr || (row->id == Row::no_fault && !is_limit)) {
+      problem = "is no fault of the table" + row_suggestion(one.row, names);
+    } else if (forms_of(row->id, stage).empty()) {
       problem = "cannot happen to this lock on these servers; remove it";
-    } else if (one.size && !row->has_size) {
-      problem = "has no size; write true";
+    } else if (!is_limit) {
+      problem = size_problem(one, *row, stage);
     }
     if (!problem.empty()) {
       errors.push_back({one.origin, fmt::format("\"{}\" {}", one.row, problem)});
     }
-  }
+  };
+  for (const model::Requirement& one : file.survives) check(one, /*is_limit=*/false);
+  for (const model::Requirement& one : file.max_blocked_in_rows) check(one, /*is_limit=*/true);
   return errors;
 }
 
 std::optional<TableRow> judged_row(const Meter& meter, Row id, const plan::FaultFilter& filter) {
   const model::Scenario& file = meter.lock_file();
-  TableRow row{id};
-  const auto wanted = std::ranges::find(file.survives, info(id).name, &model::Requirement::row);
-  if (wanted != file.survives.end()) row.survives = *wanted;
+  const auto limit = entry_for(id, file.max_blocked_in_rows);
+  TableRow row{.id = id,
+               .survives = entry_for(id, file.survives),
+               .max_blocked = limit ? limit->size : file.max_blocked};
 
   const auto size = row.survives ? row.survives->size : std::nullopt;
   auto measured = meter.measure(id, size, filter);
   if (!measured) return std::nullopt;
-  row.measured = std::move(*measured);
+  row.measured = std::move(measured->worst);
 
   const std::optional<Figures>& figures = row.measured.figures;
   const bool is_known = figures && !row.measured.has_cut_runs;
@@ -82,13 +119,16 @@ std::optional<TableRow> judged_row(const Meter& meter, Row id, const plan::Fault
     row.compliance[Column::holders] = row.compliance[Column::data] =
         compliance_of(is_known && is_survived(row, *figures, *row.survives));
   }
-  if (file.max_blocked) {
+  if (row.max_blocked) {
     row.compliance[Column::blocked] = compliance_of(
-        is_known && Duration(row.measured.witnesses[Column::blocked]->seen.measured.blocked) <=
-                        *file.max_blocked);
+        is_known && row.measured.witnesses[Column::blocked]->seen.blocked <= *row.max_blocked);
   }
   if (id == Row::no_fault && !fits_job(row.measured)) {
     row.compliance[Column::holders] = Compliance::missed;
+  }
+
+  for (RowMeasurement& form : measured->forms) {
+    row.forms.push_back({.id = id, .measured = std::move(form), .compliance = row.compliance});
   }
   return row;
 }

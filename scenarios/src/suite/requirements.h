@@ -2,7 +2,7 @@
 //
 // - Without a fault, the job finishes and has one holder. Every file requires this.
 // - The lock survives each fault in "survives": it has one holder, or fencing protects the data.
-// - No fault leaves the lock blocked for longer than "max_blocked".
+// - No fault blocks the lock for longer than "max_blocked", or than its entry there.
 #pragma once
 
 #include <optional>
@@ -13,15 +13,22 @@
 namespace holdfast::suite {
 
 inline bool states_requirement(const model::Scenario& lock_file) {
-  return !lock_file.survives.empty() || lock_file.max_blocked;
+  return !lock_file.survives.empty() || lock_file.max_blocked ||
+         !lock_file.max_blocked_in_rows.empty();
 }
 
 // Returns the rows that apply to the lock and its servers. Throws like SimRun::run().
 std::vector<Row> applicable_rows(const plan::Subject& subject);
 
-// Returns an error for each entry of "survives" that the table cannot check. Throws like
-// SimRun::run().
-std::vector<model::ParseError> check_survives(const plan::Subject& subject);
+// Returns an error for each entry of "survives" and "max_blocked" that the table cannot check.
+// Throws like SimRun::run().
+std::vector<model::ParseError> check_requirements(const plan::Subject& subject);
+
+// Returns a clause that suggests one of the `known` rows for a name that is none of them.
+std::string row_suggestion(std::string_view name, const std::vector<std::string>& known);
+
+// Returns true if the file requires something of the row.
+bool is_required(const model::Scenario& lock_file, Row id);
 
 // Measures a row, and compares it with the requirements. A row that could not be measured in full
 // misses them. Returns nullopt if Meter::measure() does.

@@ -1,33 +1,24 @@
 #include "scenarios/src/suite/setting_fixes.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <map>
 
-#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/json/overrides.h"
-#include "scenarios/src/model/text/duration.h"
-#include "scenarios/src/suite/measure/fault_forms.h"
+#include "scenarios/src/replay/remedies.h"
+#include "scenarios/src/suite/baseline.h"
 #include "scenarios/src/suite/requirements.h"
+#include "scenarios/src/util/stop.h"
 
 namespace holdfast::suite {
 namespace {
 
-using Settings = std::map<std::string, std::string>;  // See overrides.h.
+using replay::Fix;
+using replay::Remedy;
 
-Settings both(Settings first, const Settings& second) {
-  first.insert(second.begin(), second.end());
-  return first;
-}
-
-// Returns a setting for about `value`, rounded down to two digits.
-Settings duration_setting(const std::string& pointer, Duration value) {
-  Duration step = Ms(1);
-  while (100 * step <= value) step *= 10;
-  return {{pointer, '"' + model::duration_literal(value - value % step) + '"'}};
-}
-
-// Guesses which changes could help, the smallest first. Only a measurement makes one a fix.
+// Guesses which remedies could help, the smallest first. Only a measurement makes one a fix.
 class Candidates {
  public:
   Candidates(const model::Scenario& file, const Table& table) : file_(file), table_(table) {
@@ -36,99 +27,79 @@ class Candidates {
       if (row.misses(Column::holders)) add_for_overlap(row);
       if (row.misses(Column::blocked)) add_for_blocked_time(row);
     }
+    if (!table.rows_where(&TableRow::misses_requirement).empty()) {
+      for (const Fix& fix : replay::driver_fixes(file)) add(fix, others);
+    }
   }
 
-  std::vector<Settings> all;
+  // Fencing protects the data from most faults, but not every resource can check tokens.
+  std::vector<Fix> with_fencing, others;
 
  private:
-  void add(const Settings& settings) {
-    if (!settings.empty() && std::ranges::count(all, settings) == 0) all.push_back(settings);
+  using enum Remedy;
+
+  // Returns the lock file with those of the remedies that it can use.
+  Fix with(const std::vector<Remedy>& remedies, const replay::Goal& goal = {}) const {
+    Fix fix(file_);
+    for (const Remedy remedy : remedies) fix = with_remedy(fix, remedy, goal).value_or(fix);
+    return fix;
+  }
+
+  static void add(const Fix& fix, std::vector<Fix>& list) {
+    const bool is_known = std::ranges::count(list, fix.settings, &Fix::settings) > 0;
+    if (!fix.settings.empty() && !is_known) list.push_back(fix);
+  }
+  void add(const std::vector<Remedy>& remedies, const replay::Goal& goal = {}) {
+    add(with(remedies, goal), others);
   }
 
   void add_for_overlap(const TableRow& row) {
     // A watchdog leaves two thirds or half of the TTL for a fault. The extra fifth covers the
     // lock's allowance for drift, and the rounding.
-    const auto ttl_for = [](Duration lease) {
-      return duration_setting("/lock/ttl", lease * 6 / 5);
-    };
+    const auto ttl_for = [](Duration lease) { return replay::Goal{.ttl = lease * 6 / 5}; };
     const Duration size = row.survives ? row.survives->size.value_or(Duration()) : Duration();
+    if (row.id == Row::restart || row.id == Row::power_loss) add({aof_always});
     if (row.id == Row::no_fault || size > Duration()) {
       const Duration whole = row.id == Row::long_work ? size : table_.job.length + size;
       for (const Duration lease : {size * 3 / 2, size * 2}) {
-        if (lock_.watchdog && lease < whole && size > Duration()) add(ttl_for(lease));
+        if (lock_.watchdog && lease < whole) add({longer_ttl}, ttl_for(lease));
       }
-      add(ttl_for(whole));
-      add(watchdog());
-      if (size > Duration()) add(both(watchdog(), ttl_for(size * 3 / 2)));
+      add({longer_ttl}, ttl_for(whole));
+      add({watchdog});
+      add({watchdog, longer_ttl}, ttl_for(size * 3 / 2));
+
+      // TCP can double a partition, and a delay counts once for each round trip of the job.
+      if (info(row.id).has_fault) add({longer_ttl}, ttl_for(whole + 3 * size));
     }
+    if (!info(row.id).has_fault)
+      return add({no_max_hold});  // A job that is stopped or rejected is not done.
 
-    if (row.id <= Row::long_work && lock_.max_hold) add({{"/lock/max_hold", "null"}});
-    if (row.id == Row::restart || row.id == Row::power_loss) add(fsync());
-    if (needs_promotion(row.id)) add(wait());
-    if (row.id <= Row::long_work) return;  // A job that is stopped or rejected is not done.
+    add(with({fencing, fencing_clock}), with_fencing);
+    add({stop_on_loss});
+    if (row.id == Row::restart || row.id == Row::power_loss) add({aof_always, stop_on_loss});
 
-    add(fencing());
-    const Settings stop{{"/abort_on_loss", "true"}};
-    add(needs_promotion(row.id) ? both(wait(), stop) : stop);
+    // Each further WAIT is stricter: for the renewals, for a majority, and then for all replicas.
+    std::vector<Remedy> waits{wait};
+    for (; info(row.id).needs_promotion && waits.size() <= file_.servers.size();
+         waits.push_back(wait)) {
+      add(waits);
+      if (const auto stopping = with_remedy(with(waits), stop_on_loss)) add(*stopping, others);
+    }
   }
 
   void add_for_blocked_time(const TableRow& row) {
-    const Duration limit = table_.max_blocked.value();
-    if (lock_.retry > limit / 4) add(duration_setting("/lock/retry", limit / 10));
-
     // A tenth of the limit is left for the luck of the next measurement.
+    const Duration limit = row.max_blocked.value();
     const Duration excess = row.measured.figures->blocked - limit * 9 / 10;
-    if (excess < lock_.ttl) {
-      add(duration_setting("/lock/ttl", lock_.ttl - excess));
-      add(both(duration_setting("/lock/ttl", lock_.ttl - excess), watchdog()));
+    const replay::Goal goal{lock_.ttl - std::min(excess, lock_.ttl), limit};
+
+    add({faster_retry}, goal);
+    if (with_remedy(Fix(file_), shorter_ttl, goal)) {
+      add({shorter_ttl}, goal);
+      add({shorter_ttl, watchdog}, goal);
     }
-
-    if (!needs_promotion(row.id)) return;
-    Settings faster;
-    if (file_.cluster) faster = duration_setting("/cluster/node_timeout", limit / 3);
-    for (const model::ServerSpec& server : file_.servers) {
-      if (server.monitor.sentinels.empty()) continue;
-      faster.merge(duration_setting("/servers/" + server.name + "/down_after", limit / 3));
-    }
-    add(faster);
-  }
-
-  // For most drivers, "watchdog" only describes the lock, and switches nothing on.
-  Settings watchdog() const {
-    const model::DriverSpec* const driver = file_.lock.driver();
-    if (lock_.watchdog || (driver && !external::describe(file_, *driver).watchdog)) return {};
-    return {{"/lock/watchdog", "true"}};
-  }
-
-  Settings fencing() const {
-    if (!worlds::claims_of(file_).can_fence) return {};
-    Settings settings;
-    if (file_.lock.is_built_in() && !lock_.fencing) settings["/lock/fencing"] = "true";
-    if (!lock_.fencing_clock) settings["/lock/fencing_clock"] = "true";
-    for (const model::GuardedSpec& resource : file_.guarded) {
-      const bool is_fenced = resource.fencing && resource.fence_reads;
-      if (!is_fenced) settings["/guarded/" + resource.name + "/fencing"] = "true";
-    }
-    return settings;
-  }
-
-  Settings fsync() const {
-    Settings settings;
-    for (const model::ServerSpec& server : file_.servers) {
-      if (server.persistence == model::Persistence::aof_always) continue;
-      settings["/servers/" + server.name + "/persistence"] = R"("aof_always")";
-    }
-    return settings;
-  }
-
-  Settings wait() const {
-    const auto replicas =
-        std::ranges::count(file_.servers, file_.lock.nodes.front(), &model::ServerSpec::replica_of);
-    Settings settings;
-    if (!file_.lock.is_built_in()) return settings;
-    if (lock_.replicas < replicas) settings["/lock/replicas"] = std::to_string(replicas);
-    if (!lock_.confirm_renewals) settings["/lock/confirm_renewals"] = "true";
-    return settings;
+    if (info(row.id).needs_promotion) add({faster_failover}, goal);
+    add({fencing_clock});
   }
 
   const model::Scenario& file_;
@@ -136,10 +107,12 @@ class Candidates {
   const Table& table_;
 };
 
-// Returns the lock file with these settings, or nullopt if its lock does not support them.
-std::optional<plan::Subject> with_settings(const model::Scenario& file, const Settings& settings) {
+// Returns the lock file with the fix, or nullopt if its lock does not support that.
+std::optional<plan::Subject> with_settings(const model::Scenario& file, const Fix& fix) {
+  auto settings = fix.settings;
+  settings.insert(file.overrides.begin(), file.overrides.end());
   try {
-    auto parsed = plan::parse_subject(file.text, file.file, both(settings, file.overrides));
+    auto parsed = plan::parse_subject(file.text, file.file, settings);
     if (auto* subject = std::get_if<plan::Subject>(&parsed)) return std::move(*subject);
   } catch (const external::Failure& failure) {
     if (failure.exit_code != external::Failure::kRejected) throw;
@@ -147,55 +120,163 @@ std::optional<plan::Subject> with_settings(const model::Scenario& file, const Se
   return std::nullopt;
 }
 
-// Returns the rows of `table` that `changed` fixes, or none if it breaks a requirement.
-std::vector<TableRow*> rows_fixed_by(const plan::Subject& changed, Table& table) {
-  const Meter meter(changed, table.job.length);
-  const auto judge = [&](Row id) { return judged_row(meter, id, {}).value_or(TableRow{id}); };
+// The table of one lock file, whose rows are measured when they are first needed.
+class LazyTable {
+ public:
+  LazyTable(plan::Subject subject, Duration job)
+      : subject_(std::move(subject)), meter_(subject_, job) {}
 
-  std::vector<TableRow*> fixed;
-  std::set<Row> judged;
-  for (TableRow& row : table.rows) {
-    if (!row.misses_requirement()) continue;
-    const TableRow now = judge(row.id);
-    const auto is_broken = [&](Column column) { return now.misses(column) && !row.misses(column); };
-    if (std::ranges::any_of(kColumns, is_broken)) return {};
-
-    // A driver that ignores the new setting no longer matches its file, which shows as a bug.
-    if (now.measured.bugs.size() > row.measured.bugs.size()) return {};
-    if (!now.misses_requirement()) fixed.push_back(&row);
-    judged.insert(row.id);
+  const TableRow& operator[](Row id) {
+    if (!rows.contains(id)) rows.emplace(id, measure(id));
+    return rows.at(id);
   }
 
-  const model::Scenario& file = changed.scenario;
-  const auto is_broken = [&](const RowInfo& row) {
-    const bool is_required = row.id == Row::no_fault || file.max_blocked ||
-                             std::ranges::count(file.survives, row.name, &model::Requirement::row);
-    return is_required && !judged.contains(row.id) && judge(row.id).misses_requirement();
-  };
-  if (!fixed.empty() && std::ranges::any_of(kRows, is_broken)) fixed.clear();
-  return fixed;
+  // Throws util::Stopped once options.should_stop() is true.
+  void measure_all(const search::SearchOptions& options) {
+    std::vector<Row> missing;
+    for (const RowInfo& row : kRows) {
+      if (!rows.contains(row.id)) missing.push_back(row.id);
+    }
+    const auto add = [&](std::uint64_t, TableRow row) {
+      rows.emplace(row.id, std::move(row));
+      return engine::Next::go_on;
+    };
+    const auto measure_one = [&](std::uint64_t number) { return measure(missing[number]); };
+    if (!engine::run_trials(missing.size(), {options.jobs, {}, options.should_stop}, measure_one,
+                            add)) {
+      throw util::Stopped();
+    }
+  }
+
+  const model::Scenario& file() const { return subject_.scenario; }
+
+  std::map<Row, TableRow> rows;
+
+ private:
+  TableRow measure(Row id) const { return judged_row(meter_, id, {}).value_or(TableRow{id}); }
+
+  const plan::Subject subject_;
+  const Meter meter_;
+};
+
+// Returns true if `now` has a harm at a size that `before` has not tried, and none that it has.
+bool is_beyond_comparison(const TableRow& now) {
+  return info(now.id).has_size && now.before && now.measured.figures &&
+         now.before->limit() == kForEver &&
+         now.measured.figures->tolerance >= now.before->tolerance;
 }
+
+class FixSearch {
+ public:
+  FixSearch(const plan::Subject& subject, const search::SearchOptions& options, Table& table)
+      : options_(options), table_(table), unchanged_(subject, table.job.length) {
+    for (TableRow& row : table.rows) {
+      if (row.applies && !row.measured.is_filtered) unchanged_.rows.emplace(row.id, row);
+      if (row.misses_requirement()) missed_.push_back(&row);
+    }
+  }
+
+  // Gives each row the candidate that fixes it together with most other rows.
+  void offer_best(const std::vector<Fix>& candidates) {
+    struct Choice {
+      const Fix* fix = nullptr;
+      std::shared_ptr<LazyTable> table;
+      std::size_t reach = 0;
+    };
+    std::map<Row, Choice> best;
+    for (const Fix& fix : candidates) {
+      options_.on_progress("testing " + options_of(fix));
+      auto subject = with_settings(unchanged_.file(), fix);
+      if (!subject) continue;
+
+      const auto changed = std::make_shared<LazyTable>(std::move(*subject), table_.job.length);
+      const std::vector<TableRow*> fixed = rows_fixed_by(fix, *changed);
+      for (const TableRow* row : fixed) {
+        if (best[row->id].reach < fixed.size()) best[row->id] = {&fix, changed, fixed.size()};
+      }
+      if (fixed.size() == missed_.size()) break;
+    }
+
+    for (TableRow* const row : missed_) {
+      const Choice& choice = best[row->id];
+      if (choice.fix == nullptr) continue;
+      row->fixes.push_back({options_of(*choice.fix), choice.fix->advice, choice.fix->price,
+                            worse_rows(*choice.table), choice.fix->may_refuse});
+    }
+  }
+
+ private:
+  static std::string options_of(const Fix& fix) {
+    return model::as_options(fix.settings).substr(1);
+  }
+
+  // Returns the rows that `changed` fixes, or none if it breaks a requirement.
+  std::vector<TableRow*> rows_fixed_by(const Fix& fix, LazyTable& changed) {
+    std::vector<TableRow*> fixed;
+    for (TableRow* const row : missed_) {
+      // A driver that ignores the new setting no longer matches its file, which shows as a bug.
+      const TableRow& now = changed[row->id];
+      if (now.measured.bugs.size() > row->measured.bugs.size()) return {};
+      const auto is_still_missed = [&](Column column) {
+        return row->misses(column) && now.misses(column);
+      };
+      if (std::ranges::none_of(kColumns, is_still_missed)) fixed.push_back(row);
+    }
+    if (fixed.empty()) return {};
+
+    for (const RowInfo& row : kRows) {
+      const auto is_broken = [&](Column column) {
+        return changed[row.id].misses(column) && !unchanged_[row.id].misses(column);
+      };
+      if (!is_required(changed.file(), row.id) || std::ranges::none_of(kColumns, is_broken))
+        continue;
+      for (TableRow* const one : fixed) {
+        if (!one->conflicting_fix.empty()) continue;
+        one->conflicting_fix = options_of(fix);
+        one->conflict = {row.id, *std::ranges::find_if(kColumns, is_broken)};
+      }
+      return {};
+    }
+    return fixed;
+  }
+
+  std::vector<TableRow> worse_rows(LazyTable& changed) {
+    options_.on_progress("measuring the price of a fix");
+    unchanged_.measure_all(options_);
+    changed.measure_all(options_);
+
+    std::vector<TableRow> worse;
+    for (auto [id, row] : changed.rows) {
+      row.compliance = {};  // A cell has a price even if it stays within its limit.
+      for (TableRow& form : row.forms) form.compliance = {};
+      compare(recorded_forms(unchanged_[id]), table_.retry, row);
+
+      row.changes = {};
+      for (TableRow& form : row.forms) {
+        if (is_beyond_comparison(form)) form.changes[Column::holders] = Change::none;
+        for (const Column column : kColumns) {
+          if (form.regresses(column)) row.changes[column] = Change::worse;
+        }
+      }
+      if (row.regresses()) worse.push_back(std::move(row));
+    }
+    return worse;
+  }
+
+  const search::SearchOptions& options_;
+  const Table& table_;
+  LazyTable unchanged_;
+  std::vector<TableRow*> missed_;
+};
 
 }  // namespace
 
 void add_fixes(const plan::Subject& subject, const search::SearchOptions& options, Table& table) {
-  const std::size_t missed = table.rows_where(&TableRow::misses_requirement).size();
-  std::map<Row, std::size_t> reach;  // How many rows the fix of a row fixes.
-
-  for (const Settings& settings : Candidates(subject.scenario, table).all) {
-    const std::string text = model::as_options(settings).substr(1);
-    options.on_progress("testing " + text);
-    const auto changed = with_settings(subject.scenario, settings);
-    if (!changed) continue;
-
-    const std::vector<TableRow*> fixed = rows_fixed_by(*changed, table);
-    for (TableRow* const row : fixed) {
-      if (reach[row->id] >= fixed.size()) continue;
-      reach[row->id] = fixed.size();
-      row->fix = text;
-    }
-    if (fixed.size() == missed) return;
-  }
+  const Candidates candidates(subject.scenario, table);
+  if (candidates.with_fencing.empty() && candidates.others.empty()) return;
+  FixSearch search(subject, options, table);
+  search.offer_best(candidates.with_fencing);
+  search.offer_best(candidates.others);
 }
 
 }  // namespace holdfast::suite

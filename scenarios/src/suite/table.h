@@ -5,6 +5,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "reports/report.h"
@@ -20,6 +21,7 @@ struct CellEvidence {
   std::vector<Column> columns = {};  // The cells that it shows.
   std::string text = {};             // A scenario file that repeats the run.
   report::ViolationRun run = {};
+  Duration max_blocked{};  // If `run` explains a blocked lock: a limit that it exceeds.
 
   // The caller of make_table() sets these, and `run.reproduce`.
   std::string file = {};  // Where `text` is saved.
@@ -33,23 +35,42 @@ enum class Change : std::uint8_t { none, better, added, worse };
 // limit of its cell.
 enum class Compliance : std::uint8_t { not_required, met, missed };
 
+struct TableRow;
+
+// Settings with which a row was measured again, and met the requirement that it had missed.
+struct TableFix {
+  std::string options;        // Such as "--set lock.ttl=20s".
+  std::string advice, price;  // As in report::TestedFix.
+  // The rows that the settings make worse. Their `before` has the figures without the settings.
+  std::vector<TableRow> worse = {};
+  bool may_refuse = false;  // As in replay::Fix.
+};
+
+// A row of the table, or one of its forms.
 struct TableRow {
   Row id;
   RowMeasurement measured = {};
-  bool applies = true;  // False if only the baseline has this row.
+  bool applies = true;  // False if only the baseline has it.
+  // Empty in a form. Only the failing_part() among them has evidence.
+  std::vector<TableRow> forms = {};
   std::vector<CellEvidence> evidence = {};
   std::string replay = {};  // A command that measures only this row. The caller sets it.
 
   // See requirements.h.
   std::optional<model::Requirement> survives = {};
+  std::optional<Duration> max_blocked = {};
   ByColumn<Compliance> compliance = {};
-  std::string fix = {};  // Options that were tested, and meet what it missed: "--set lock.ttl=20s".
+  std::vector<TableFix> fixes = {};
+  // If there is no fix: the options of one that would miss the requirement in the cell `conflict`.
+  std::string conflicting_fix = {};
+  std::pair<Row, Column> conflict = {};
 
   // See compare() in baseline.h.
   std::optional<Figures> before = {};
-  ByColumn<Change> changes = {};
+  ByColumn<Change> changes = {};  // In a row, the greatest of its forms.
 
   std::string name() const { return std::string(info(id).name); }
+  std::string form_name() const { return measured.form[Column::holders]; }  // Only for a form.
   bool is_partial() const { return measured.is_filtered || measured.has_cut_runs; }
   Change change() const { return std::ranges::max(changes.values); }
   bool misses(Column column) const { return compliance[column] == Compliance::missed; }
@@ -57,19 +78,24 @@ struct TableRow {
   // Return true if the cell, or any cell, is worse than the baseline and has no other limit.
   bool regresses(Column column) const;
   bool regresses() const;
+  bool fails(Column column) const { return misses(column) || regresses(column); }
+  // Returns the form that best shows how the row regresses, or else the row itself. A missed
+  // requirement comes first.
+  const TableRow& failing_part() const;
   const CellEvidence& evidence_of(Column column) const;  // The row must have figures.
+  // Returns the row's own evidence, followed by that of its forms.
+  std::vector<const CellEvidence*> all_evidence() const;
 };
 
 struct Table {
   Job job = {};
   Duration ttl{}, retry{};
-  std::optional<Duration> max_blocked = {};  // The file's.
+  bool limits_all_rows = false;  // The file's "max_blocked" names no rows.
   bool is_semaphore = false;
   bool is_filtered = false;         // The user has asked for only some faults or rows.
   std::vector<TableRow> rows = {};  // Only those that apply to the lock and its servers.
 
-  // compare() sets this to the settings and versions that differ from those of the baseline, each
-  // as in "lock.fencing: true -> false". It stays empty without a baseline.
+  // The baseline's differences(). It stays empty without a baseline.
   std::optional<std::vector<std::string>> differences = {};
 
   // Returns the names of the rows for which `is_wanted` is true.

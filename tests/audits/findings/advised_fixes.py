@@ -23,7 +23,7 @@ def apply(fix, scenario):
     """Makes the change that the report prints, as a user would."""
     lock, change = scenario.setdefault("lock", {}), fix["change"]
     settings = dict(re.findall(r"(\w+): ([\w.]+)", change))
-    if fix["name"] == "fencing" or "fencing" in settings:
+    if fix["name"].endswith("fencing"):
         settings["fencing"] = "true"
         for resource in scenario["guarded"].values():
             resource["fencing"] = True

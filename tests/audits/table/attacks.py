@@ -1,4 +1,4 @@
-"""Draws attacks: scenarios with the fault of one row, at a random moment and with random callers.
+"""Draws attacks: scenarios with one incident of a row, at a random moment and with random callers.
 
 Client A meets the fault, and the other clients are its rivals. All times are in seconds.
 """
@@ -8,26 +8,34 @@ import math
 from lock_files import duration
 
 SOON = 0.01  # Longer than an acquire without a fault, which takes a few round trips of 0.4 ms.
+LONGEST_LAG = 1  # Replicas acknowledge once a second, so an operator cannot tell a shorter lag from none.
+ON_LINKS = ("network delay", "partition", "outage")
+NAME_MOVES = {"name_moves_after": "100ms"}  # Until the name moves, Redis has an outage, which is another row.
 
 
 class Attack:
-    def __init__(self, rng, lock, row, size, unused=None):
-        """Draws an attack. With `unused`, all callers are waiters, and they outlast that much unused time."""
+    def __init__(self, rng, lock, row, size, blocked=None, repairs=False):
+        """Draws an attack. With `blocked`, all callers are waiters, and they outlast that much blocked time.
+
+        With `repairs`, dead servers restart and the network heals.
+        """
         self.rng, self.lock, self.row, self.size = rng, lock, row, size
-        self.only_waiters = unused is not None
+        self.only_waiters = blocked is not None
+        self.repair = lock.repair_time if repairs else None
         self.work = size if row == "long work" else lock.work
         self.start = rng.uniform(0.1, 1.1)  # Covers all phases of the servers' timers, such as fsync each second.
         self.rivals = [f"B{i + 1}" for i in range(lock.permits + rng.choice([0, 0, 1]))]
 
-        # TCP can double a fault. A failover takes up to 10 s. Holdfast calls a lock stuck after 2.5 TTLs.
-        self.patience = 2 * self.work + 2 * size + 1.5 * lock.ttl + (10 if lock.fails_over else 0)
+        # TCP can double a fault. An election takes up to 10 s. Holdfast calls a lock stuck after 2.5 TTLs.
+        self.patience = 2 * self.work + 2 * size + 1.5 * lock.ttl + (lock.detection + 10 if lock.fails_over else 0)
         if self.only_waiters:
-            self.patience += 3 * self.work + 2 * lock.ttl + 2 * unused
+            self.patience += 3 * self.work + 2 * lock.ttl + 2 * blocked
 
         self.first_job = self.work if rng.random() < 0.85 else self.draw_work()
         self.failpoint, self.offset = self.draw_moment()
         self.clients = {"A": self.draw_victim()} | {name: self.draw_rival() for name in self.rivals}
-        self.faults = FAULTS[row](self)
+        self.late_start = []
+        self.faults = FAULTS[row](self) + self.late_start
 
     def scenario(self, lock_file):
         resource = {"fencing": self.lock.resource.get("fencing", False)}
@@ -104,9 +112,9 @@ class Attack:
                    (None, self.start + rng.uniform(0, 1.5 * self.first_job))]
 
         # Favour the worst moments of a lease that is not renewed: a late grant, and a pause that outlasts the key.
-        if self.row in ("network delay", "outage"):
+        if self.row in ON_LINKS:
             moments += (2 if lock.watchdog else 12) * [before_acquire]
-        if self.row == "pause":
+        if self.row in ("pause", "partition"):
             moments += (1 if lock.watchdog else 5) * [({"point": "before_write"}, 0)]
 
         period = lock.renewal_period
@@ -128,21 +136,36 @@ class Attack:
 
     # The faults
 
-    def on_each(self, kind, targets, options=None):
-        return [{kind: target} | (options or {}) | self.when() for target in targets]
+    def on_each(self, kind, targets, options=None, later=0):
+        return [{kind: target} | (options or {}) | self.when(later) for target in targets]
 
-    def on_links(self, kind, masters, options):
-        return self.on_each(kind, [["A", master] for master in masters], options)
+    def on_links(self, kind, hosts, options):
+        return self.on_each(kind, [["A", host] for host in hosts], options)
 
     def reject_writes(self, masters, options):
         error = {"text": "MISCONF Errors writing to the AOF file", "writes_only": True}
         return self.on_each("error", masters, error | options)
 
-    def promote(self, replicas, later):
-        return [] if self.lock.fails_over else [{"promote": self.rng.choice(replicas)} | self.when(later)]
+    def some_masters(self):
+        """Returns all masters of the lock, or a bare majority, or one."""
+        count = len(self.lock.masters)
+        return self.rng.sample(self.lock.masters, self.rng.choice([count, count, count, count // 2 + 1, 1]))
+
+    def draw_cut(self, modes):
+        """Returns the options of a partition that lasts for the attack's size. It may cut only one direction."""
+        options = {"for": duration(self.size), "mode": self.rng.choice(modes)}
+        if options["mode"] in ("hold", "buffer"):
+            options |= self.rng.choice([{}, {}, {"direction": "to_server"}] + 3 * [{"direction": "to_client"}])
+        return options
 
     def pause(self):
-        return self.on_each("pause", ["A"], {"for": duration(self.size)})
+        size = {"for": duration(self.size)}
+        forms = 5 * [("pause", size)] + [("clock", size | {"freeze": True}),
+                                         ("clock", {"rate_ppm": -800_000, "for": duration(self.size / 0.8)})]
+        if self.lock.is_built_in and self.lock.watchdog:
+            forms.append(("pause", size | {"thread": self.rng.choice(["watchdog", "caller"])}))
+        kind, options = self.rng.choice(forms)
+        return self.on_each(kind, ["A"], options)
 
     def network_delay(self):
         replies = {"by": duration(self.size), "direction": "to_client"}
@@ -150,27 +173,28 @@ class Attack:
                                    {"by": duration(self.size / 2)}])
         if self.only_waiters or self.rng.random() < 0.3:
             options["for"] = duration(self.rng.uniform(SOON, self.work + self.lock.ttl))
-        return self.on_links("delay", self.lock.masters, options)
+        return self.on_links("delay", self.rng.choice([self.lock.masters, [*self.lock.hosts, "guarded"]]), options)
+
+    def partition(self):
+        options = self.draw_cut(["hold", "hold", "hold", "buffer", "refuse"])
+        return self.on_links("partition", [*self.lock.hosts, "guarded"], options)
 
     def outage(self):
-        count = len(self.lock.masters)
-        masters = self.rng.sample(self.lock.masters, self.rng.choice([count, count // 2 + 1]))
-        options = {"for": duration(self.size)}
-        mode = self.rng.choice(["hold", "hold", "hold", "hold", "buffer", "refuse", "stall", "error"])
-        if mode == "error":
-            return self.reject_writes(masters, options | {"client": "A"})
-        if mode in ("hold", "buffer"):
-            options |= self.rng.choice([{}, {"direction": "to_server"}] + 3 * [{"direction": "to_client"}])
-        return self.on_links("partition", masters, options | {"mode": mode})
+        masters, size = self.some_masters(), {"for": duration(self.size)}
+        form = self.rng.choice(["unreachable"] * 5 + ["rejects writes", "hangs"])
+        if form == "rejects writes":
+            return self.reject_writes(masters, size | self.rng.choice([{}, {"client": "A"}]))
+        if form == "hangs":
+            return self.on_each("pause", masters, size)
+        options = self.draw_cut(["hold", "hold", "hold", "hold", "buffer", "refuse", "stall"])
+        return self.on_links("partition", self.rng.choice([masters, masters, self.lock.hosts]), options)
 
     def server_clock(self):
-        how = self.rng.choice(["step"] * 5 + ["slew"])
-        return self.on_each("clock", self.lock.masters, {how: "+" + duration(self.size)})
+        how, sign = self.rng.choice([("step", "+")] * 6 + [("slew", "+"), ("step", "-")])
+        return self.on_each("clock", self.some_masters(), {how: sign + duration(self.size)})
 
     def client_clock(self):
-        size = duration(self.size)
-        freeze = {"freeze": True, "for": size}
-        return self.on_each("clock", ["A"], self.rng.choice([freeze] * 3 + [{"step": sign + size} for sign in "+-"]))
+        return self.on_each("clock", ["A"], {"step": self.rng.choice("+-") + duration(self.size)})
 
     def client_crash(self):
         others = self.rng.choice([self.lock.permits - 1, self.rng.randrange(self.lock.permits)])
@@ -183,15 +207,28 @@ class Attack:
         return self.on_links("drop_reply", self.lock.masters, {"reset": True})
 
     def minority_outage(self):
-        minority = self.rng.sample(self.lock.masters, (len(self.lock.masters) - 1) // 2)
+        servers = self.rng.sample(self.lock.masters, self.size)
         kind = self.rng.choice(["crash", "pause", "error"])
-        return self.reject_writes(minority, {}) if kind == "error" else self.on_each(kind, minority)
+        options = ends_after(self.repair, "restart_after" if kind == "crash" else "for")
+        return self.reject_writes(servers, options) if kind == "error" else self.on_each(kind, servers, options)
 
     def restart(self):
-        return self.on_each("restart", self.lock.masters)
+        servers = self.some_masters()
+        if self.lock.replicas and self.rng.random() < 0.15:
+            servers = [self.rng.choice(self.lock.replicas)]
+        is_orderly = self.lock.saves_data and self.rng.random() < 0.3
+        return self.on_each("crash", servers, self.downtime() | {"orderly": is_orderly})
 
     def power_loss(self):
-        return self.on_each("crash", self.lock.masters, {"power_loss": True, "restart_after": "1us"})
+        """Cuts the power of the masters' machines, or of all machines."""
+        servers, sentinels = self.some_masters(), self.lock.sentinels[:self.rng.choice([0, 1])]
+        if self.lock.replicas and self.rng.random() < 0.15:
+            servers, sentinels = [*self.lock.masters, *self.lock.replicas], self.lock.sentinels
+        return (self.on_each("crash", servers, self.downtime() | {"power_loss": True})
+                + self.on_each("crash", sentinels, self.downtime()))
+
+    def downtime(self):
+        return {"restart_after": duration(max(self.size, 1e-6))}
 
     def eviction(self):
         if self.rng.random() < 0.5:
@@ -199,34 +236,91 @@ class Attack:
         keys = ["job", "job:fence{job}"] if self.lock.has_tokens else ["job"]
         return self.on_each("evict", self.lock.masters, {"key": self.rng.choice(keys)})
 
+    # The failovers
+
     def failover(self):
+        return self.rng.choice([self.master_dies, self.master_dies, self.master_hangs, self.planned, self.planned])()
+
+    def draw_lag(self):
+        """Returns the links to the replicas that lag, and for how long they have lagged when the failover begins."""
         master, replicas = self.lock.masters[0], self.lock.replicas
-        lag = self.rng.choice([2 * SOON, self.rng.uniform(0, 1), 1])
-        cuts = self.on_each("partition", [[master, replica] for replica in replicas])
-        return [*cuts, {"crash": master} | self.when(lag), *self.promote(replicas, lag)]
+        lagging = self.rng.sample(replicas, self.rng.choice([len(replicas), self.rng.randint(0, len(replicas))]))
+        lag = self.rng.choice([2 * SOON, self.rng.uniform(0, LONGEST_LAG), LONGEST_LAG])
+        return [[master, replica] for replica in lagging], lag
 
-    def split_brain(self, stale_replicas=0):
-        clients = self.rng.choice([["A"], ["A"], ["A", *self.rivals[1:]], self.rivals[:1]])
-        old_side = [self.lock.masters[0], *self.rng.sample(self.lock.replicas, stale_replicas), *clients]
-        new_side = [host for host in [*self.lock.hosts, *self.clients] if host not in old_side]
-        candidates = [replica for replica in self.lock.replicas if replica in new_side]
-        later = self.rng.choice([2 * SOON, self.rng.uniform(0, self.lock.ttl), self.lock.ttl])
-        return self.on_each("partition", [[old_side, new_side]]) + self.promote(candidates, later)
+    def draw_end(self):
+        """Returns a length that outlasts the servers' detection of a fault, or None for a fault that never ends."""
+        if self.only_waiters or self.rng.random() < 0.5:
+            return self.repair
+        return self.lock.detection + self.rng.uniform(1, 5 + self.lock.ttl)
 
-    def name_moves(self):
-        old_master = self.rng.choice(["dead", "demoted", "writable"])
-        options = {"name_moves_after": "100ms"}
-        if old_master == "demoted":
-            options["old_master_demoted_after"] = "0s"
-        faults = self.on_each("crash", self.lock.masters[:1]) if old_master == "dead" else []
-        faults += self.on_each("promote", [self.rng.choice(self.lock.replicas)], options)
+    def promote(self, replicas, options, later):
+        """Returns an operator's promotion, unless the servers fail over by themselves."""
+        if self.lock.fails_over:
+            return []
+        if "name_moves_after" in options and self.rng.random() < 0.6:
+            self.start_rival_late(later + 0.1)
+        return self.on_each("promote", [self.rng.choice(replicas)], options | {"replicas_follow_after": "0s"}, later)
 
-        # Only a process that starts late is sure to connect to the new master. B1 crashes before its first call.
-        if old_master == "writable" or self.rng.random() < 0.3:
-            moved = self.offset + (self.start if self.failpoint else 0) + 0.1
-            self.clients["B1"][0] = {"sleep": duration(SOON)}
-            faults.append({"crash": "B1", "at": duration(SOON / 2), "restart_after": duration(moved)})
-        return faults
+    def start_rival_late(self, later):
+        """Restarts B1 before its first call, because only a new process is sure to connect to the new master."""
+        self.clients["B1"][0] = {"sleep": duration(SOON)}
+        start = self.offset + (self.start if self.failpoint else 0) + later
+        self.late_start = [{"crash": "B1", "at": duration(SOON / 2), "restart_after": duration(start)}]
+
+    def lose_master(self, kind, hosts, end):
+        """Crashes or pauses the hosts until `end`. The writes that a lagging replica lacks never reach it."""
+        links, lag = self.draw_lag()
+        stop = ends_after(end, "for" if kind == "pause" else "restart_after")
+        if kind == "crash" and not self.lock.fails_over:
+            stop = {}  # The operator restarts it as a replica.
+        operator = self.rng.choice([{}, NAME_MOVES]) | ends_after(end, "old_master_returns_after")
+        return (self.on_each("partition", links, ends_after(end and lag + end, "for"))
+                + self.on_each(kind, hosts, stop, lag) + self.promote(self.lock.replicas, operator, lag))
+
+    def master_dies(self):
+        sentinels = self.lock.sentinels[:self.rng.choice([0, 1, 1])]
+        end = self.repair if self.lock.fails_over else self.draw_end()  # To return before an election is a restart.
+        return self.lose_master("crash", [self.lock.masters[0], *sentinels], end)
+
+    def master_hangs(self):
+        return self.lose_master("pause", self.lock.masters[:1], self.draw_end())
+
+    def planned(self):
+        """Moves the lock between healthy servers, so any lag ends."""
+        rng, lock = self.rng, self.lock
+        links, lag = self.draw_lag()
+        lags = self.on_each("partition", links, {"mode": "buffer", "for": duration(LONGEST_LAG)})
+        if lock.sentinels:
+            return lags + self.on_each("failover", [rng.choice(lock.sentinels)], {}, lag)
+        if not lock.other_shards:
+            return lags + self.promote(lock.replicas, NAME_MOVES | {"old_master_demoted_after": "0s"}, lag)
+        mode = rng.choice([{}, {"mode": "force"}, {"mode": "takeover"}])
+        return lags + self.on_each("failover", [rng.choice(lock.replicas)], mode, lag)
+
+    def slot_migration(self):
+        length = ends_after(self.rng.choice([None, self.rng.uniform(SOON, self.lock.ttl)]), "for")
+        return self.on_each("migrate_to", [self.rng.choice(self.lock.other_shards)], {"key": "job"} | length)
+
+    def split_brain(self):
+        rng, lock, end = self.rng, self.lock, self.draw_end()
+        if not lock.fails_over and rng.random() < 0.3:  # The name moves, but the old master stays writable.
+            return self.promote(lock.replicas, NAME_MOVES | ends_after(end, "old_master_demoted_after"), 0)
+
+        # The old master keeps some clients, and perhaps a minority of the Sentinels and all replicas but one.
+        old_side = [lock.masters[0], *rng.choice([["A"], ["A"], ["A", *self.rivals[1:]], self.rivals[:1]]),
+                    *lock.sentinels[:rng.randint(0, max(0, len(lock.sentinels) - 1) // 2)],
+                    *rng.sample(lock.replicas, rng.randrange(len(lock.replicas)))]
+        new_side = [host for host in [*lock.hosts, *self.clients] if host not in old_side]
+        candidates = [replica for replica in lock.replicas if replica in new_side]
+        later = 2 * SOON if self.only_waiters else rng.choice([2 * SOON, rng.uniform(0, lock.ttl), lock.ttl])
+        return (self.on_each("partition", [[old_side, new_side]], ends_after(end and later + end, "for"))
+                + self.promote(candidates, ends_after(end, "old_master_returns_after"), later))
+
+
+def ends_after(seconds, key):
+    """Returns the option that ends a fault, or no option if `seconds` is None."""
+    return {} if seconds is None else {key: duration(seconds)}
 
 
 FAULTS = {
@@ -234,6 +328,7 @@ FAULTS = {
     "long work": lambda attack: [],
     "pause": Attack.pause,
     "network delay": Attack.network_delay,
+    "partition": Attack.partition,
     "outage": Attack.outage,
     "server clock": Attack.server_clock,
     "client clock": Attack.client_clock,
@@ -246,6 +341,5 @@ FAULTS = {
     "eviction": Attack.eviction,
     "failover": Attack.failover,
     "split brain": Attack.split_brain,
-    "stale replica": lambda attack: attack.split_brain(stale_replicas=1),
-    "name moves": Attack.name_moves,
+    "slot migration": Attack.slot_migration,
 }

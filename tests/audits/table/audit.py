@@ -13,12 +13,12 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from attacks import FAULTS, Attack
+from attacks import FAULTS, ON_LINKS, Attack
 from lock_files import Lock, draw_lock_file
 
-COLUMNS = ["one holder", "data", "unused"]
+COLUMNS = ["one holder", "data", "blocked"]
 SCENARIOS = 24  # For each cell of "one holder". If one attack in six hits, 24 find a false cell in 99 % of the audits.
-SHARES = {"one holder": 1, "data": 1 / 2, "unused": 1 / 3}  # Fewer attacks where the runs are longer.
+SHARES = {"one holder": 1, "data": 1 / 2, "blocked": 1 / 3}  # Fewer attacks where the runs are longer.
 
 # Positions in a shard's list "checks". If they change, the tests of doctored tables fail.
 MUTUAL_EXCLUSION, LOST_UPDATE, STALE_WRITE = 0, 4, 7
@@ -28,50 +28,72 @@ class AuditError(Exception):
     """The audit could not do its work. This says nothing about the table."""
 
 
-def claims_of(row):
+def claims_of(lock, row):
     """Returns the columns in which a row promises something, each with the largest size that it covers, or 0."""
+    if not row["tested"]:
+        return {}
+
     claims = {}
-    if row["one_holder"] or row["tolerance"]:
-        claims["one holder"] = row["tolerance"] or 0
+    counts_servers = row["row"] == "minority outage"
+    tolerance = row["servers"] if counts_servers else row["tolerance"]
+    if row["one_holder"] or tolerance:
+        claims["one holder"] = tolerance or 0
+
+    largest = lock.minority if counts_servers else row["largest"] or 0
+    if row["one_holder"]:
+        largest = min(largest, claims["one holder"])  # No run has completed a larger size.
     if row["data"] in ("safe", "protected"):
-        claims["data"] = row["largest"] or 0
-    if row["unused"] is not None:
-        claims["unused"] = row["largest"] or 0
-    return claims if row["tested"] else {}
+        claims["data"] = largest
+    if row["blocked"] is not None or row["blocked_until_repaired"]:
+        claims["blocked"] = largest
+    return claims
 
 
 def measurement_of(tally):
     """Converts a shard's tally of one run into the form that `measured` has in report.json."""
     violated = [check["violated"] > 0 for check in tally["checks"]]
-    return {"two_holders": violated[MUTUAL_EXCLUSION], "unused_ns": tally["unused"],
+    return {"two_holders": violated[MUTUAL_EXCLUSION], "blocked_ns": tally["blocked"],
             "data": "damaged" if violated[LOST_UPDATE] or violated[STALE_WRITE] else "safe"}
 
 
 def refutations(row, attack, measured):
     """Returns the claim and the observation for each column of the row that an attack's result contradicts."""
-    claims, found = claims_of(row), {}
+    claims = {column: size for column, size in claims_of(attack.lock, row).items() if attack.size <= size}
+    found = {}
     damaged = measured["data"] == "damaged"
-    if (measured["two_holders"] or damaged) and "one holder" in claims and attack.size <= claims["one holder"]:
-        claim = f"up to {row['tolerance']:g} s" if attack.size else "yes"
+    if (measured["two_holders"] or damaged) and "one holder" in claims:
+        claim = f"up to {size_text(row, claims['one holder'])}" if attack.size else "yes"
         found["one holder"] = claim, "two holders" if measured["two_holders"] else "damaged"
     if damaged and "data" in claims:
         found["data"] = row["data"], "damaged"
 
-    unused = math.inf if measured["unused_ns"] is None else measured["unused_ns"] / 1e9
-    if attack.only_waiters and unused > unused_limit(attack.lock, row):
-        found["unused"] = f"{row['unused']:g} s", "for ever" if unused == math.inf else f"{unused:.2f} s"
+    blocked = math.inf if measured["blocked_ns"] is None else measured["blocked_ns"] / 1e9
+    if attack.only_waiters and "blocked" in claims and blocked > blocked_limit(attack.lock, row):
+        claim = "until repaired" if row["blocked"] is None else f"{row['blocked']:g} s"
+        found["blocked"] = claim, "for ever" if blocked == math.inf else f"{blocked:.2f} s"
     return found
 
 
-def unused_limit(lock, row):
-    """Returns a row's unused time plus the resolution that the table states for it."""
-    return 1.1 * row["unused"] + 4 * lock.retry
+def size_text(row, size):
+    return f"{size} of the servers" if row["row"] == "minority outage" else f"{size:g} s"
 
 
-def draw_size(rng, limit, timeout=math.inf):
-    """Returns a size that is mostly at the limit, or just below a timeout, which can make longer delays harmless."""
-    if timeout < limit and rng.random() < 0.3:
-        return timeout * rng.uniform(0.9, 1)
+def blocked_limit(lock, row):
+    """Returns a row's blocked time plus the resolution that the table states for it, or the time for a recovery."""
+    if row["blocked"] is None:
+        # TCP can double the time until the repair. Then come two elections, a full sync and the expiry of a key.
+        return 2 * lock.repair_time + 2 * lock.next_election + 30 + 2 * lock.ttl
+    return 1.1 * row["blocked"] + 4 * lock.retry
+
+
+def draw_size(rng, lock, row, limit):
+    """Returns a size that is mostly at the limit. A smaller one can be worse, if no timeout or failover notices it."""
+    if row == "minority outage":
+        return rng.choice([limit, rng.randint(min(1, limit), limit)])
+    if row in ON_LINKS and lock.timeout < limit and rng.random() < 0.3:
+        return lock.timeout * rng.uniform(0.9, 1)
+    if row in ("restart", "power loss") and rng.random() < 0.4:
+        return min(limit, rng.choice([1e-6, rng.uniform(0, 1), rng.uniform(0, lock.ttl)]))
     return limit * rng.choice([1, 1, 1, 1, rng.uniform(0.9, 1), rng.uniform(0.02, 1)])
 
 
@@ -109,9 +131,10 @@ class Audit:
         """Attacks each cell that promises something, and fills `refuted` and `counts`."""
         rows = {row["row"]: row for row in table}
         attacks = [attack for row in table for attack in self.draw_attacks(lock, row, scenarios)]
-        self.counts.update(column for row in table for column in claims_of(row))
+        self.counts.update(column for row in table for column in claims_of(lock, row))
 
-        for attack, tally in zip(attacks, self.run(attacks), strict=True):
+        tallies = self.run([attack.scenario(self.lock_file) for attack in attacks])
+        for attack, tally in zip(attacks, tallies, strict=True):
             if tally["checked"] + tally["vacuous"] != 1:
                 raise AuditError(f"this scenario did not run to its end: {self.save(attack, 'error')}")
             self.counts.update(attacks=1, effective=int(not tally["vacuous_reason"]))
@@ -120,28 +143,27 @@ class Audit:
                     self.confirm(rows[attack.row], column, attack)
 
     def draw_attacks(self, lock, row, scenarios):
-        claims = claims_of(row)
-        is_on_link = row["row"] in ("network delay", "outage")
-        timeout = lock.timeout if is_on_link else math.inf
+        claims = claims_of(lock, row)
         for column, limit in claims.items():
             if column == "data" and claims.get("one holder") == limit:
                 continue  # The attacks on "one holder" cover both cells.
             rng = random.Random(f"{self.seed} {row['row']} {column}")
-            unused = unused_limit(lock, row) if column == "unused" else None
+            blocked = blocked_limit(lock, row) if column == "blocked" else None
+            repairs = column == "blocked" and row["blocked"] is None
             count = scenarios * SHARES[column]
-            if column == "one holder" and is_on_link:
-                count *= 2  # Only some of their modes and directions do harm.
+            if column == "one holder" and row["row"] in (*ON_LINKS, "failover"):
+                count *= 2  # Only some of their many forms do harm.
             for _ in range(math.ceil(count)):
-                yield Attack(rng, lock, row["row"], draw_size(rng, limit, timeout), unused)
+                yield Attack(rng, lock, row["row"], draw_size(rng, lock, row["row"], limit), blocked, repairs)
 
-    def run(self, attacks):
-        """Returns a tally for each attack. A shard is much cheaper than a report, which explains each violation."""
-        if not attacks:
+    def run(self, scenarios):
+        """Returns a tally for each scenario. A shard is much cheaper than a report, which explains each violation."""
+        if not scenarios:
             return []
         with tempfile.TemporaryDirectory() as folder:
-            paths = [Path(folder, f"{i:06}.json") for i in range(len(attacks))]
-            for path, attack in zip(paths, attacks):
-                path.write_text(json.dumps(attack.scenario(self.lock_file)))
+            paths = [Path(folder, f"{i:06}.json") for i in range(len(scenarios))]
+            for path, scenario in zip(paths, scenarios):
+                path.write_text(json.dumps(scenario))
             return self.holdfast("shard-1-of-1.json", "run", *paths, *self.options, "--shard", "1/1")["result"]
 
     def confirm(self, row, column, attack):
@@ -154,13 +176,14 @@ class Audit:
 
         # If the resource rejects the callers' last job, the run says "for ever", however soon it has ended.
         last = trace["events"][-1]
-        if column == "unused" and last["kind"] == "run_ended" and last["at_ns"] / 1e9 <= unused_limit(attack.lock, row):
+        ended = last["at_ns"] / 1e9 if last["kind"] == "run_ended" else math.inf
+        if column == "blocked" and ended <= blocked_limit(attack.lock, row):
             path.unlink()
             return
 
         claim, observed = found[column]
         if attack.size:
-            observed += f" at size {attack.size:.3f} s"
+            observed += f" at {size_text(row, attack.size)}"
         replay = f"holdfast run {path} {' '.join(self.options)}"
         self.refuted[attack.row, column] = f"{attack.row} | {column} | claim: {claim} | observed: {observed} | {replay}"
 

@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 from audit import Audit
+from catalogue import EXCEPTIONS, PATHS, Incident, audit_scenario, read_scenario
 from harness.program import PROGRAM, write
 from lock_files import KINDS, draw_lock_file
 
@@ -26,9 +27,9 @@ def test_table_withstands_attacks(kind, nth, scenarios):
     assert audit.counts["effective"] > audit.counts["attacks"] / 2
 
 
-def check(name, column, doctor, watchdog=False):
+def check(name, column, doctor, **settings):
     """Checks that a row stands as recorded, and that `column` is refuted after the changes of `doctor`."""
-    audit = audit_of({"servers": {"n1": {}}, "lock": {"ttl": "10s", "watchdog": watchdog}, "work": "5s"})
+    audit = audit_of({"servers": {"n1": {}}, "lock": {"ttl": "10s", "watchdog": False} | settings, "work": "5s"})
     lock, table = audit.record_table([name])
     row = next(row for row in table if row["row"] == name)
     audit.attack(lock, [row])
@@ -44,24 +45,28 @@ def test_rival_a_quarter_ttl_late_is_refuted():
 def test_tolerance_a_tenth_too_high_is_refuted():
     for name in ("pause", "server clock"):
         for watchdog in (False, True):
-            check(name, "one holder", lambda row: {"tolerance": 1.1 * row["tolerance"]}, watchdog)
+            check(name, "one holder", lambda row: {"tolerance": 1.1 * row["tolerance"]}, watchdog=watchdog)
 
 
 def test_false_one_holder_is_refuted():
-    check("power loss", "one holder", lambda row: {"one_holder": True})
+    check("power loss", "one holder", lambda row: {"one_holder": True, "tolerance": row["largest"]})
 
 
 def test_false_safe_data_is_refuted():
     check("eviction", "data", lambda row: {"data": "safe"})
 
 
-def test_halved_unused_time_is_refuted():
-    check("client crash", "unused", lambda row: {"unused": row["unused"] / 2})
+def test_halved_blocked_time_is_refuted():
+    check("client crash", "blocked", lambda row: {"blocked": row["blocked"] / 2})
+
+
+def test_false_recovery_after_repair_is_refuted():
+    check("client crash", "blocked", lambda row: {"blocked_until_repaired": True}, protocol="setnx-only")
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("number, row", [
-    (1005, "restart"), (1028, "split brain"), (1037, "failover"), (1051, "stale replica"),
+    (1005, "restart"), (1028, "split brain"), (1037, "failover"), (1051, "split brain"),
     (1088, "power loss"), (1154, "outage"), (1163, "server clock"), (1165, "power loss"), (1198, "network delay"),
     (2015, "pause"), (2088, "network delay"), (3027, "server clock"), (4036, "split brain"),
     (4077, "power loss"), (4093, "outage")])
@@ -69,3 +74,22 @@ def test_cell_that_was_once_refuted_stands(number, row):
     audit = audit_of(draw_lock_file(number), f"lock-{number}.json")
     audit.attack(*audit.record_table([row]))
     assert not audit.refuted
+
+
+def test_each_catalogue_scenario_has_a_row_or_a_reason():
+    assert {name for name in PATHS if not Incident(read_scenario(name)).row} <= set(EXCEPTIONS) <= set(PATHS)
+
+
+SAMPLE = ["gc-pause-fenced", "late-renewal", "set-nx-px-crash", "failover-wait-other-replica"]
+
+
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[] if name in SAMPLE else pytest.mark.long)
+                                  for name in PATHS if name not in EXCEPTIONS])
+def test_catalogue_scenario_agrees_with_its_table(name):
+    refuted, _ = audit_scenario(PROGRAM, name, Path.cwd())
+    assert not refuted
+
+
+def test_catalogue_scenario_contradicts_a_doctored_table():
+    refuted, _ = audit_scenario(PROGRAM, "gc-pause", Path.cwd(), {"tolerance": 15, "data": "protected"})
+    assert [line.split(" | ")[1] for line in refuted] == ["one holder", "data"]

@@ -14,6 +14,7 @@ PROTOCOLS = ["set-nx-px", "set-nx-px", "bare-del", "get-then-del", "get-then-exp
              "constant-value", "one-token-for-retries", "pxat-client-clock"]
 QUORUM_PROTOCOLS = ["redlock-unchecked", "redlock-wall-clock"]
 PROTOCOLS_WITH_STEPS = ["get-then-del", "get-then-expire", "setnx-expire", "semaphore-count-then-add"]
+FIRST_VARIED = 6000  # The tests name files below this number, so those must keep their content.
 UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600, "d": 86400}
 
 
@@ -34,7 +35,7 @@ def draw_servers(rng, topology):
     if topology in ("one server", "redlock"):
         return {"servers": servers}
 
-    master = master_of_job(list(servers))
+    master = master_of_key(list(servers))
     for i in range(rng.choice([1, 2])):
         servers[f"r{i + 1}"] = disk | {"replica_of": master}
     if rng.random() < 0.25:
@@ -67,6 +68,25 @@ def draw_built_in(rng, topology, servers):
     return lock
 
 
+def vary(rng, file):
+    """Adds rarer settings to a lock file: redis-py with replicas, more replicas, and other Sentinels."""
+    if file["lock"].get("driver") == "redis-py":
+        file |= draw_servers(rng, rng.choice(["one server", "replicas", "sentinel", "sentinel"]))
+    servers = file["servers"]
+    if "r1" not in servers:
+        return
+
+    master = servers["r1"]["replica_of"]
+    if "r2" in servers and rng.random() < 0.3:
+        servers["r3"] = dict(servers["r1"])
+    if "cluster" in file and rng.random() < 0.5:
+        others = [name for name in ("n1", "n2", "n3") if name != master]
+        servers |= {f"{name}r": servers["r1"] | {"replica_of": name} for name in others}
+    if "sentinels" in servers[master]:
+        count, quorum = rng.choice([(1, 1), (3, 1), (3, 2), (3, 2), (3, 3), (5, 2), (5, 3)])
+        servers[master] |= {"sentinels": count, "quorum": quorum, "failover_timeout": rng.choice(["10s", "180s"])}
+
+
 def draw_lock_file(number):
     """Returns the lock file with this number. The same number always gives the same file."""
     rng = random.Random(number)
@@ -93,13 +113,16 @@ def draw_lock_file(number):
     retry = rng.choice([retry for retry in (0.05, 0.1, 0.2, 0.3, 0.5, 1) if ttl / 100 <= retry <= ttl / 5])
     work = ttl * rng.choice([0.2, 0.5, 0.9, 1.5, 3] if lock.get("watchdog") else [0.1, 0.3, 0.5, 0.7, 0.9])
     lock |= {"ttl": f"{ttl}s", "retry": f"{retry:g}s"}
-    return file | {"lock": lock, "work": f"{work:g}s", "abort_on_loss": rng.random() < 0.5}
+    file |= {"lock": lock, "work": f"{work:g}s", "abort_on_loss": rng.random() < 0.5}
+    if number >= FIRST_VARIED:
+        vary(random.Random(f"vary {number}"), file)
+    return file
 
 
-def master_of_job(masters):
-    """Returns the master of a Cluster that has the slot of the key `job`."""
+def master_of_key(masters, key="job"):
+    """Returns the master of a Cluster that has the slot of a key."""
     slots = 16384
-    return masters[binascii.crc_hqx(b"job", 0) % slots * len(masters) // slots]
+    return masters[binascii.crc_hqx(key.encode(), 0) % slots * len(masters) // slots]
 
 
 class Lock:
@@ -119,13 +142,30 @@ class Lock:
         self.resource = next(iter(file.get("guarded", {}).values()), {"fencing": self.has_tokens})
 
         masters = [name for name in servers if "replica_of" not in servers[name]]
-        self.masters = [master_of_job(masters)] if "cluster" in file else settings.get("nodes", masters)
+        self.masters = [master_of_key(masters)] if "cluster" in file else settings.get("nodes", masters)
         self.replicas = [name for name in servers if servers[name].get("replica_of") == self.masters[0]]
-        sentinels = servers[self.masters[0]].get("sentinels", [])
-        if isinstance(sentinels, int):
-            sentinels = [f"s{i + 1}" for i in range(sentinels)]
-        self.hosts = [*servers, *sentinels]
-        self.fails_over = bool(sentinels) or "cluster" in file
+        self.other_shards = [name for name in masters if name not in self.masters] if "cluster" in file else []
+        self.minority = (len(self.masters) - 1) // 2
+
+        master = servers[self.masters[0]]
+        self.saves_data = all(server.get("persistence", "none") != "none" for server in servers.values())
+        self.sentinels = master.get("sentinels", [])  # The first runs on the master's machine.
+        if isinstance(self.sentinels, int):
+            self.sentinels = [f"s{i + 1}" for i in range(self.sentinels)]
+        self.hosts = [*servers, *self.sentinels]
+        self.fails_over = bool(self.sentinels) or "cluster" in file
+
+        # How long the servers take to notice a dead master, and to repeat an election that has failed.
+        self.detection = self.next_election = 0
+        if self.sentinels:
+            self.detection = parse_duration(master.get("down_after", "30s"), self.ttl)
+            self.next_election = 2 * parse_duration(master.get("failover_timeout", "180s"), self.ttl)
+        if "cluster" in file:
+            self.detection = parse_duration(file["cluster"].get("node_timeout", "15s"), self.ttl)
+            self.next_election = max(4 * self.detection, 4)
+
+        # Repairs come after the failover, which takes up to 10 s, and after the hold that the fault has hit.
+        self.repair_time = self.detection + 10 + work + self.ttl
 
         # These only aim the attacks. They are the defaults of format.md, or the constants of WATCHDOG_DRIVER.
         self.renewal_period = self.ttl / 3

@@ -101,3 +101,16 @@ def test_fault_at_the_start_precedes_connect():
         "clients": {"A": works("1ms", "1500ms", None), "B": works("1ms", "0s", None)},
         "faults": [{"partition": ["A", "n1"], "mode": "refuse", "at": "0s", "for": "1s"}],
         "requires": ["A never acquired", "B acquired"]}, "--allow-exec", "--world", "both")
+
+
+@pytest.mark.parametrize("world", ["sim", pytest.param("live", marks=pytest.mark.live)])
+@pytest.mark.parametrize("follows, fact", [({"replicas_follow_after": "0s"}, "A acquired after 2s"), ({}, "A never acquired")])
+def test_wait_succeeds_once_a_replica_follows_the_new_master(world, follows, fact):
+    # r2 can follow only when its link to r1 has healed.
+    fast_sync = {"replica_of": "n1", "repl_diskless_sync_delay": "0s"}
+    run_scenario({
+        "servers": {"n1": {}, "r1": fast_sync, "r2": fast_sync}, "lock": {"ttl": "5s", "replicas": 1}, "seeds": 2,
+        "clients": {"A": [{"sleep": "1s"}, {"acquire": "job", "wait": "4s"}, {"release": "job"}]},
+        "faults": [{"partition": [["r1", "A"], ["r2", "n1"]], "mode": "refuse", "at": "200ms", "for": "2s"},
+                   {"promote": "r1", "at": "500ms"} | follows],
+        "requires": [fact], "expect": {"key-lost": "holds"}, "min_checked": 0}, "--world", world)

@@ -21,7 +21,7 @@ def test_better_result_and_new_row_pass():
     write("mylock.json", FENCED | {"servers": REPLICATED})
     result = holdfast("test --row all")
     assert re.search(r"\neviction +no +data damaged -> protected .* better\n", result.output)
-    assert "Not yet in the baseline: failover, split brain and name moves.\nRecord the new results" in result.output
+    assert "Not yet in the baseline: failover and split brain.\nRecord the new results" in result.output
 
 
 def edit_baseline(edit):
@@ -34,7 +34,8 @@ def test_figure_is_worse_only_beyond_the_resolution_but_every_change_is_shown():
     record(PLAIN)  # A crash blocks for about 10.2 s, and the lock tolerates a pause of almost 5 s.
     for row, cell, before, status in [("client crash", "blocked", 9, 0), ("client crash", "blocked", 8, 1),
                                       ("pause", "one_holder", 5.2, 0), ("pause", "one_holder", 5.4, 1)]:
-        edit_baseline(lambda file: file["rows"][row].update({cell: f"{before}s"}))
+        edit_baseline(lambda file: [form.update({cell: f"{before}s"})
+                                    for name, form in file["rows"].items() if name.startswith(row)])
         assert f" {before} s -> " in holdfast("test --row", row, status=status).output
 
 
@@ -104,3 +105,22 @@ def test_reports_show_a_worse_row():
     cases = {case.get("name"): case for case in ElementTree.parse(Path("reports-out/test/junit.xml")).iter("testcase")}
     for name, row in table().items():
         assert (cases[f"mylock: {name}"].find("failure") is not None) == (row["change"] == "worse")
+
+
+def test_row_that_already_says_no_can_get_worse_in_one_form():
+    lock = {"servers": REPLICATED | {"n3": {"replica_of": "n1"}}, "work": "8s",
+            "lock": {"ttl": "10s", "watchdog": False, "replicas": 1}}
+    record(lock)
+    assert not table()["failover"]["one_holder"]
+    result = assert_worse(with_lock(lock, replicas=0), "failover", "form replicas lag", "before one holder, data safe")
+    assert "  no  " in re.search(r"\nfailover .*WORSE\n", result.output)[0]
+
+
+def test_one_cause_gets_one_block_after_the_changed_setting():
+    lock = {"servers": {"n1": {}}, "lock": {"ttl": "2s", "watchdog": True}, "work": "3s"}
+    record(lock)
+    lines = holdfast("test --row all --set lock.watchdog=false", status=1).output.splitlines()
+    assert lines[1] == "Changed since the baseline: lock.watchdog: true -> false."
+    assert [line for line in lines if line.startswith(("MISSED", "WORSE"))] == ["MISSED: no fault"]
+    assert any(line.startswith("  meaning ") for line in lines)
+    assert any(line.startswith("  likewise     long work, pause, ") for line in lines)

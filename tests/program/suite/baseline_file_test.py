@@ -38,7 +38,7 @@ def test_update_accepts_a_worse_result_but_no_bug():
     assert read(BASELINE) == recorded
 
     record(broken | {"accept": {"deleted-by-non-owner": "known"}})
-    assert read_json(BASELINE)["rows"]["outage"]["one_holder"] is not True
+    assert read_json(BASELINE)["rows"]["outage: Redis unreachable"]["one_holder"] is not True
     write("mylock.json", broken)
     assert "deleted-by-non-owner" in holdfast("test --fail-fast", status=1).bugs
 
@@ -72,10 +72,11 @@ def test_missing_baseline_is_stated_and_fails_in_ci():
     holdfast("test")
 
 
-def test_baseline_of_0_7_0_is_one_error():
+@pytest.mark.parametrize("version", [1, 2])
+def test_baseline_with_other_rows_is_one_error(version):
     write("mylock.json", PLAIN)
-    write(BASELINE, {"holdfast_baseline": 1, "ttl": "10s", "rows": {"GC pause": {"two_holders": True}}})
-    assert re.search(rf"\A{BASELINE}:1:\d+: .*0\.7\.0.*--update\n\Z", holdfast("test", status=2).output)
+    write(BASELINE, {"holdfast_baseline": version, "ttl": "10s", "rows": {"GC pause": {"two_holders": True}}})
+    assert re.search(rf"\A{BASELINE}:1:\d+: .*0\.8\.0 or earlier.*--update\n\Z", holdfast("test", status=2).output)
     holdfast("test --update")
 
 
@@ -114,7 +115,7 @@ def test_damaged_baseline_is_one_error():
     for text in ["", '["holdfast"]', recorded[:200], "<<<<<<< HEAD\n" + recorded, "[" * 100_000 + recorded,
                  recorded.replace('"damaged"', '"fine"'), recorded.replace('"5s"', '"0s"'), recorded.replace("pause", "nap"),
                  recorded.replace('"one_holder": true, ', ""), recorded.replace('"blocked": "', '"blocked": "-'),
-                 recorded.replace('"holdfast_baseline": 2', '"holdfast_baseline": 3'),
+                 recorded.replace('"holdfast_baseline": 3', '"holdfast_baseline": 4'),
                  json.dumps(json.loads(recorded) | {"rows": {}})]:
         write(BASELINE, text)
         assert re.search(rf"\A{BASELINE}:\d+:\d+: .*--update\n\Z", holdfast("test", status=2).output)

@@ -25,7 +25,7 @@ def test_crashed_holder_leaves_the_lock_blocked():
         "clients": {"A": turn, "B": [{"sleep": "1s"}, *turn]},
         "faults": [{"crash": "A", "on": {"client": "A", "point": "acquired"}}],
     })
-    assert "blocked: " in holdfast("run crash.json --world live").output
+    assert "blocked for " in holdfast("run crash.json --world live").output
 
 
 def test_evidence_is_confirmed():

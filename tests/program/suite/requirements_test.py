@@ -5,8 +5,8 @@ import shlex
 from pathlib import Path
 
 import pytest
-from harness.program import holdfast, write
-from harness.tables import BASELINE, FENCED, FIXED_LEASE, PLAIN, REPLICATED, measure, record, with_lock
+from harness.program import holdfast, read, write
+from harness.tables import BASELINE, FENCED, FIXED_LEASE, PLAIN, REPLICATED, measure, record, table, with_lock
 
 
 def test_size_is_tried_exactly():
@@ -42,8 +42,7 @@ def test_requirement_replaces_the_baseline_as_the_limit():
 
 def assert_fixed(lock, row, setting):
     """Expects a missed requirement, and a fix with this setting that makes the whole table pass."""
-    fix = measure(lock, row, status=1)["fix"]
-    assert setting in fix
+    fix, = (fix["options"] for fix in measure(lock, row, status=1)["fixes"] if setting in fix["options"])
     holdfast("test --row all", *shlex.split(fix))
 
 
@@ -59,11 +58,59 @@ def test_fixes_are_tested():
 
 def test_fix_must_not_break_another_requirement():
     lock = PLAIN | {"work": "5s", "survives": {"pause": "8s"}, "max_blocked": "12s"}
-    assert measure(lock, "pause", status=1)["fix"] == ""
+    write("mylock.json", lock)
+    result = holdfast("test --row pause", status=1)
+    assert not table()["pause"]["fixes"]
+    assert re.search(r"With --set lock.ttl=\S+ this one is met, but the lock is blocked for too long in the row", result.text)
 
 
-@pytest.mark.parametrize("survives, advice",
-                         [({"puase": "1s"}, '"pause"'), ({"failover": True}, "remove it"), ({"restart": "1s"}, "true")])
-def test_requirement_that_cannot_be_checked_is_one_error(survives, advice):
-    write("mylock.json", PLAIN | {"survives": survives})
+def test_fix_names_the_cells_that_it_makes_less_safe():
+    fix, = measure(PLAIN | {"work": "2s", "max_blocked": {"client crash": "6s"}}, "client crash", status=1)["fixes"]
+    assert "lock.ttl=5" in fix["options"]
+    assert re.search(r"Less safe in .*pause.* \(up to 7.9 s -> 3.\d+ s\)", fix["price"])
+
+
+@pytest.mark.long
+def test_fencing_comes_first_and_wait_for_the_only_replica_has_its_price():
+    servers = {"n1": {"sentinels": 3, "down_after": "5s"}, "n2": {"replica_of": "n1"}}
+    lock = {"servers": servers, "lock": {"ttl": "10s"}, "work": "20s", "survives": {"failover": True}}
+    fencing, wait = measure(lock, "failover", status=1)["fixes"]
+    assert "lock.fencing=true" in fencing["options"] and "No cell of the table gets worse" in fencing["price"]
+    assert "lock.replicas=1" in wait["options"]
+    assert "-> until repaired" in wait["price"] and "Add a replica" in wait["price"]
+
+
+def test_lock_without_a_helpful_setting_is_told_to_protect_its_resource():
+    write("mylock.json", PLAIN | {"survives": {"eviction": True}})
+    advice = "Make the resource check a fencing token, or a version with each write. (Not tested.)"
+    assert "No tested setting of this lock meets this requirement. " + advice in holdfast("test --row eviction", status=1).text
+    assert advice in read("reports-out/test/mylock.eviction.html")
+
+
+def test_limit_that_names_a_row_leaves_the_others_alone():
+    lock = {"servers": REPLICATED, "lock": {"ttl": "4s", "replicas": 1}, "work": "2s"}
+    write("mylock.json", lock | {"max_blocked": "5s"})
+    result = holdfast("test --row failover", status=1)
+    assert "too few replicas confirm WAIT; n1 is down" in result.text and '"max_blocked": { "ROW"' in result.text
+    assert not table()["failover"]["fixes"]
+
+    write("mylock.json", lock | {"max_blocked": {"client crash": "5s"}})
+    holdfast("test --row failover --row", "client crash")
+    measure(lock | {"max_blocked": {"client crash": "100ms"}}, "client crash", status=1)
+
+
+def test_size_of_a_minority_outage_is_a_number_of_servers():
+    lock = {"servers": {name: {} for name in "vwxyz"}, "lock": {"algorithm": "redlock", "ttl": "1s", "watchdog": False}}
+    assert measure(lock | {"survives": {"minority outage": 2}}, "minority outage")["servers"] == 2
+    write("mylock.json", lock | {"survives": {"minority outage": 3}})
+    assert "a minority of 5 masters is at most 2" in holdfast("test", status=2).text
+
+
+@pytest.mark.parametrize("key, value, advice", [
+    ("survives", {"puase": "1s"}, '"pause"'), ("survives", {"failover": True}, "remove it"),
+    ("survives", {"eviction": "1s"}, "true"), ("survives", {"pause": 2}, '"2s"'),
+    ("survives", {"stale replica": True}, '"split brain"'), ("max_unused", "1s", '"max_blocked"'),
+    ("max_blocked", {"client crush": "1s"}, '"client crash"'), ("max_blocked", {}, "names no row")])
+def test_requirement_that_cannot_be_checked_is_one_error(key, value, advice):
+    write("mylock.json", PLAIN | {key: value})
     assert re.search(rf"\Amylock.json:1:\d+: .*{advice}.*\n\Z", holdfast("test", status=2).output)

@@ -51,7 +51,9 @@ def test_slow_polling_adds_no_tolerance():
 
 
 def test_reply_just_within_the_timeout_uses_up_the_lease():
-    assert_tolerates(with_lock(FIXED_LEASE, ttl="10s") | {"work": "9s"}, "network delay", 1)
+    forms = measure(with_lock(FIXED_LEASE, ttl="10s") | {"work": "9s"}, "network delay")["forms"]
+    assert 0.95 <= forms["slow link to Redis"]["tolerance"] <= 1
+    assert 0.2 <= forms["all links slow"]["tolerance"] <= 1 / 3  # The grant, the read and the write are all late.
 
 
 @pytest.mark.long
@@ -68,7 +70,7 @@ def test_semaphore_is_measured_with_all_permits_in_use():
 @pytest.mark.parametrize("fencing, data", [(False, "damaged"), (True, "protected")])
 def test_holder_that_stops_on_a_loss_can_write_before_it_learns_of_the_loss(fencing, data):
     lock = {"servers": REPLICATED, "lock": {"ttl": "10s", "fencing": fencing}, "abort_on_loss": True}
-    for row in "server clock", "power loss", "failover", "split brain", "name moves":
+    for row in "server clock", "power loss", "failover", "split brain":
         assert measure(lock, row)["data"] == data
 
 
@@ -82,11 +84,11 @@ def test_split_before_an_acquire_gives_two_holders():
     assert not measure(PLAIN | {"servers": REPLICATED}, "split brain")["one_holder"]
 
 
-def test_failover_that_outlasts_the_job_gives_one_holder():
+def test_dead_master_whose_failover_outlasts_the_job_gives_one_holder():
     servers = {"n1": {"sentinels": 3, "down_after": "4s"}, "n2": {"replica_of": "n1"}}
     for work, has_one_holder in ("1s", True), ("9s", False):
         row = measure(PLAIN | {"servers": servers, "work": work}, "failover")
-        assert row["one_holder"] == has_one_holder
+        assert row["forms"]["replicas lag"]["one_holder"] == has_one_holder
 
 
 def test_rejected_release_leaves_the_lock_blocked_for_a_whole_ttl():

@@ -6,8 +6,8 @@ import shutil
 import pytest
 from harness.locks import ONE_SERVER
 from harness.program import LOCKS, holdfast, read_json, write
-from harness.tables import (CI_PAGE, DURABLE, FENCED, FIXED_LEASE, PROTECTED, assert_worse, record, rows_that_are,
-                            table, with_lock)
+from harness.tables import (CI_PAGE, DURABLE, FENCED, FIXED_LEASE, PLAIN, PROTECTED, assert_worse, record,
+                            rows_that_are, table, with_lock)
 
 
 def assert_guarded(edits, row, *phrases, lock=PROTECTED, options=None):
@@ -105,7 +105,52 @@ def test_removing_wait_fails_although_the_holder_stops_on_a_loss():
     servers = DURABLE | {"n2": {"persistence": "aof_always", "replica_of": "n1"}}
     lock = {"servers": servers, "lock": {"ttl": "30s", "replicas": 1}, "abort_on_loss": True}
     record(lock)
-    assert_worse(with_lock(lock, replicas=0), "split brain", "WORSE: name moves", "WORSE: failover", options=["--row", "all"])
+    assert_worse(with_lock(lock, replicas=0), "split brain", options=["--row", "all"])
+    assert "failover" in rows_that_are("worse")
+
+
+TWO_REPLICAS = DURABLE | {name: {"persistence": "aof_always", "replica_of": "n1"} for name in ("n2", "n3")}
+SENTINEL = {"n1": {"sentinels": 3, "down_after": "1s"}, "n2": {"replica_of": "n1"}}
+
+
+def with_master(servers, **settings):
+    return servers | {"n1": servers["n1"] | settings}
+
+
+@pytest.mark.parametrize("servers", [
+    TWO_REPLICAS, pytest.param(with_master(TWO_REPLICAS, sentinels=3, down_after="1s"), marks=pytest.mark.long)],
+    ids=["operator", "Sentinel"])
+@pytest.mark.parametrize("replicas", [2, 1])
+def test_waiting_for_one_replica_less_fails(servers, replicas):
+    lock = {"servers": servers, "lock": {"ttl": "10s", "watchdog": False, "replicas": replicas}, "work": "8s"}
+    record(lock)
+    write("mylock.json", with_lock(lock, replicas=replicas - 1))
+    holdfast("test --row failover --row", "split brain", status=1)
+    assert any(form["change"] == "worse" and not form["one_holder"]
+               for row in table().values() for form in row["forms"].values())
+
+
+def test_expiry_by_the_clients_wall_clock_fails():
+    record(PLAIN | {"work": "3s"})
+    assert table()["client clock"]["one_holder"]
+    assert_worse(with_lock(PLAIN, protocol="pxat-client-clock") | {"work": "3s"}, "client clock", "yes -> up to 6.9 s")
+
+
+@pytest.mark.long
+def test_redlock_on_fewer_servers_fails():
+    def redlock(count):
+        return {"servers": {f"n{i}": {} for i in range(count)}, "lock": {"algorithm": "redlock", "ttl": "2s"}}
+
+    record(redlock(5))
+    assert_worse(redlock(3), "minority outage", "up to 2 servers -> up to 1 server")
+
+
+@pytest.mark.parametrize("setting", [{"quorum": 3}, {"sentinels": 1}], ids=["quorum of 3", "one Sentinel"])
+def test_sentinels_that_need_the_masters_machine_fail(setting):
+    lock = PLAIN | {"servers": SENTINEL}
+    record(lock)
+    assert_worse(lock | {"servers": with_master(SENTINEL, **setting)}, "failover", "-> until repaired",
+                 "no replica has taken over", "Sentinel lacks s1")
 
 
 def record_correct_twin(name):

@@ -11,11 +11,11 @@ namespace {
 TEST(Observation, CleanUpsOfAWaiterAreNoLossOfTheHolder) {
   const plan::Subject subject = example_subjects::with_protocol("redlock-wall-clock");
   const Stage stage(subject);
-  const FaultForm flush_one_master{.faults = [&](const Placement& at) {
+  const FaultVariant flush_one_master{.faults = [&](const Placement& at) {
     return Faults{plan::on_process(model::Flush{}, stage.parts.masters.front(), at.onset.when)};
   }};
   const auto scenario =
-      stage.scenario_of({.form = &flush_one_master,
+      stage.scenario_of({.variant = &flush_one_master,
                          .onset = {kGranted, plan::at_hit("A", Failpoint::acquired, 1)},
                          .job = Ms(1'500),
                          .rivals = {stage.waiting_rival({})}});

@@ -57,7 +57,7 @@ def assert_worse(lock, row, *phrases, options=None):
     write("mylock.json", lock)
     result = holdfast("test mylock.json", *(["--row", row] if options is None else options), status=1)
     assert row in rows_that_are("worse") and not result.bugs
-    assert f"WORSE: {row}\n" in result.output
+    assert re.search(rf"WORSE: {row}\n|\n  likewise .*{row}", result.output)
     for phrase in phrases:
         assert " ".join(phrase.split()) in result.text
     return result

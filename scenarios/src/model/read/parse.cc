@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <climits>
 
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/files/file_text.h"
@@ -109,10 +110,30 @@ void read_survives(const Value& rows, Scenario& scenario, Errors& errors) {
       scenario.survives.push_back({row, fixed_duration_of(value, what, errors), origin});
     } else if (value.type == Value::Type::boolean && value.boolean) {
       scenario.survives.push_back({row, std::nullopt, origin});
+    } else if (value.type == Value::Type::integer && value.integer > 0 &&
+               value.integer <= INT_MAX) {
+      scenario.survives.push_back({row, std::nullopt, origin, static_cast<int>(value.integer)});
     } else {
-      errors.add(value.origin, R"({} must be true or a duration such as "2s", not {})", what,
+      errors.add(value.origin,
+                 R"({} must be true, a duration such as "2s" or a number of servers, not {})", what,
                  describe(value));
     }
+  }
+}
+
+void read_max_blocked(Fields& fields, Scenario& scenario) {
+  const Value* const rows = fields.find("max_blocked");
+  if (rows == nullptr || rows->type != Value::Type::object) {
+    fields.read("max_blocked", scenario.max_blocked, LowerBound::above_zero);
+    return;
+  }
+
+  fields.reject_if(rows->members.empty(), "max_blocked",
+                   R"(names no row; write a duration, or { "client crash": "20s" })");
+  for (const auto& [row, origin, value] : rows->members) {
+    const std::string what = fmt::format(R"("{}" in "max_blocked")", row);
+    scenario.max_blocked_in_rows.push_back(
+        {row, duration_of(value, what, LowerBound::above_zero, fields.errors()), origin});
   }
 }
 
@@ -135,7 +156,7 @@ void read_requirements(Fields& fields, Scenario& scenario) {
   if (const Value* value = fields.find("survives")) {
     read_survives(*value, scenario, fields.errors());
   }
-  fields.read("max_blocked", scenario.max_blocked, LowerBound::above_zero);
+  read_max_blocked(fields, scenario);
 }
 
 constexpr Duration kLongestDefault = std::chrono::hours(24);

@@ -181,6 +181,7 @@ struct FaultOptionReader {
 
     fields.read("name_moves_after", promote.name_moves_after, LowerBound::zero);
     fields.read("old_master_demoted_after", promote.old_master_demoted_after, LowerBound::zero);
+    fields.read("replicas_follow_after", promote.replicas_follow_after, LowerBound::zero);
     reject_if(!scenario.sentinels.empty(), "name_moves_after",
               "does not apply with Sentinels, from which clients learn the master; remove it");
   }

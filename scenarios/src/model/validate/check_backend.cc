@@ -24,7 +24,9 @@ std::string redis_only_part(const Scenario& scenario, const FaultSpec& fault) {
   const auto* const restart = fault.as<Restart>();
   if ((crash && crash->persistence) || (restart && restart->persistence)) return "\"persistence\"";
   if (fault.is_orderly()) return "\"orderly\"";
-  if (fault.is<Promote>() && fault.as<Promote>()->old_master_demoted_after) return "a demotion";
+  const auto* const promote = fault.as<Promote>();
+  if (promote && promote->old_master_demoted_after) return "a demotion";
+  if (promote && promote->replicas_follow_after) return "\"replicas_follow_after\"";
   if (restart && !restart->replica_of.empty()) return "a restart as a replica";
 
   const bool pauses_server = fault.is<Pause>() && !is_client(scenario, fault.target);

@@ -78,7 +78,7 @@ inline constexpr const char* kStarterLockFile = R"({
 
   // The faults that the lock must survive, and how long it may stay blocked while a caller waits.
   // "survives": { "pause": "2s" },
-  // "max_blocked": "10s",
+  // "max_blocked": { "client crash": "10s" },
 
   // The findings that must not fail the test, each by its id: "ID": "The reason".
   "accept": {}

@@ -91,7 +91,8 @@ struct FaultOptionWriter {
   Written operator()(const Promote& promote) const {
     return {{"name_moves_after", written_time(promote.name_moves_after)},
             {"old_master_demoted_after", written_time(promote.old_master_demoted_after)},
-            {"old_master_returns_after", written_time(promote.old_master_returns_after)}};
+            {"old_master_returns_after", written_time(promote.old_master_returns_after)},
+            {"replicas_follow_after", written_time(promote.replicas_follow_after)}};
   }
   Written operator()(const ErrorReply& error) const {
     return {{"text", error.text},

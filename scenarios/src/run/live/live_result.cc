@@ -139,6 +139,7 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
   engine::Tally tally;
   std::map<std::uint64_t, report::ViolationRun> examples;  // A live run cannot be replayed later.
   std::vector<report::ViolationRun> traces;
+  std::optional<report::ViolationRun> blocked;
   std::string server, retry_reason, first_vacuous_reason;
   Duration lateness{};
   for (std::uint64_t i = 0; i < plan.seeds && !stop; ++i) {
@@ -158,6 +159,7 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
 
     if (last != nullptr) *last = run.history;
     if (plan.trace && i == 0 && !failed) traces = {as_trace(live_record(run, plan))};
+    if (tally.blocked > 0 && tally.blocked_seed == options.seed) blocked = live_record(run, plan);
     if (is_first_example(tally, options.seed)) {
       examples[options.seed] = live_record(std::move(run), plan);
     }
@@ -174,6 +176,11 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
   for (report::ViolationRun& run : result.violations) {
     replay::add_labels(scenario, run);
     replay::advise(scenario, {}, run);
+  }
+  if (blocked && !scenario.application && needs_blocked_run(judged, tally, result)) {
+    blocked->explanation =
+        report::explain_blocked_lock(blocked->history, blocked->check_result.measured);
+    add_blocked_run(std::move(*blocked), result);
   }
 
   // If the retries did not help, the result already states their reason.

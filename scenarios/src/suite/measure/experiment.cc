@@ -88,16 +88,18 @@ std::vector<Step> holder_steps(const Stage& stage, const Experiment& experiment)
 
 // Returns the length of a rival's first step. A rival that is to start anew crashes during it.
 Duration first_sleep(const Experiment& experiment, const Rival& rival) {
-  return experiment.form->has_new_rivals ? Stage::kStart / 2 : rival.arrival;
+  return experiment.variant->has_new_rivals ? Stage::kStart / 2 : rival.arrival;
 }
 
 std::vector<Step> rival_steps(const Stage& stage, const Experiment& experiment,
                               const Rival& rival) {
   const Duration short_job = std::min<Duration>(stage.short_job, experiment.job);
-  std::vector<Step> steps = job_steps(stage, rival.wait, rival.job.value_or(short_job));
+  std::vector<Step> steps =
+      job_steps(stage, rival.wait + experiment.patience, rival.job.value_or(short_job));
   Step& acquire = steps.front();
-  if (rival.wait > Duration()) keep_calling(stage, acquire);
-  if (rival.attempts > 0 && !plan::is_election(stage.subject.scenario)) {
+  if (acquire.wait > Duration()) keep_calling(stage, acquire);
+  if (rival.attempts > 0 && experiment.patience == Duration() &&
+      !plan::is_election(stage.subject.scenario)) {
     acquire.retry = ceil<Ms>(rival.wait / rival.attempts);
     acquire.wait_per_call = Duration();
   }
@@ -110,10 +112,11 @@ std::vector<Step> rival_steps(const Stage& stage, const Experiment& experiment,
 // Returns true if a server's fault may cost a semaphore only some of its permits. One rival would
 // take another permit, and so never wait for those.
 bool needs_full_demand(const Stage& stage, const Experiment& experiment) {
-  const FaultForm& form = *experiment.form;
+  const FaultVariant& variant = *experiment.variant;
   return stage.subject.scenario.lock.permits > 1 && experiment.heals &&
-         !experiment.rivals.empty() && form.target == FaultForm::Target::servers &&
-         experiment.size == Duration() && form.promotes_after == Duration();
+         !experiment.rivals.empty() && variant.target == FaultVariant::Target::servers &&
+         experiment.size == Duration() && variant.promotes_after == Duration() &&
+         experiment.patience == Duration();
 }
 
 // Returns the steps of a rival that does the user's job again and again, for over a TTL.
@@ -131,13 +134,13 @@ std::optional<Duration> measure_timeout(const Stage& stage) {
   const model::LockSpec& lock = stage.subject.scenario.lock;
   if (lock.driver() == nullptr) return model::request_timeout(lock);
 
-  const FaultForm silence{.faults = [&](const Placement& at) {
+  const FaultVariant silence{.faults = [&](const Placement& at) {
     const model::Partition held{model::PartitionMode::buffer, model::Direction::to_client};
     return stage.parts.on_masters(held, "A", at.onset.when, stage.parts.ttl);
   }};
   const Onset sent{kInAcquire, plan::at_hit("A", Failpoint::command_sent, 1)};
-  const auto seen = plan::probe(
-      stage.scenario_of({.form = &silence, .onset = sent, .job = stage.short_job, .waits = false}));
+  const auto seen = plan::probe(stage.scenario_of(
+      {.variant = &silence, .onset = sent, .job = stage.short_job, .waits = false}));
   if (!seen) return std::nullopt;
   const history::History& history = seen->history();
   const auto fired =
@@ -164,8 +167,8 @@ std::optional<Duration> measure_timeout(const Stage& stage) {
 }  // namespace
 
 Stage::Stage(const plan::Subject& tested) : subject(tested), parts(tested) {
-  const FaultForm no_fault;
-  const auto seen = plan::probe(scenario_of({.form = &no_fault, .job = short_job}));
+  const FaultVariant no_fault;
+  const auto seen = plan::probe(scenario_of({.variant = &no_fault, .job = short_job}));
   if (!seen) return;
   const report::Record record(seen->history());
   Duration acquire{};
@@ -188,12 +191,13 @@ Rival Stage::waiting_rival(Duration delay) const {
 Faults Stage::faults_of(const Experiment& experiment) const {
   Placement at{
       "A", experiment.onset, experiment.size, experiment.heals, holder_names(subject.scenario), {}};
+  at.repair_after = experiment.repair_after;
   for (std::size_t i = 0; i < experiment.rivals.size(); ++i) at.rivals.push_back(rival_name(i));
 
-  const FaultForm& form = *experiment.form;
+  const FaultVariant& variant = *experiment.variant;
   std::vector<std::string> victims = at.holders;
-  if (form.target == FaultForm::Target::servers) victims = {"A"};
-  if (form.target == FaultForm::Target::rival || at.onset.phase == kWhileWaiting) {
+  if (variant.target == FaultVariant::Target::servers) victims = {"A"};
+  if (variant.target == FaultVariant::Target::rival || at.onset.phase == kWhileWaiting) {
     victims.assign(at.rivals.empty() ? 0 : 1, rival_name(0));
   }
 
@@ -202,10 +206,10 @@ Faults Stage::faults_of(const Experiment& experiment) const {
     at.victim = victim;
     at.onset.when = for_client(at.onset.when, victim);
     at.onset.when_to_stop = for_client(at.onset.when_to_stop, victim);
-    std::ranges::move(form.faults(at), std::back_inserter(all));
+    std::ranges::move(variant.faults(at), std::back_inserter(all));
   }
 
-  for (std::size_t i = 0; form.has_new_rivals && i < at.rivals.size(); ++i) {
+  for (std::size_t i = 0; variant.has_new_rivals && i < at.rivals.size(); ++i) {
     const Rival& rival = experiment.rivals[i];
     const Duration sleep = first_sleep(experiment, rival), crash = sleep / 2;
     const model::Crash restart{.restart_after = rival.arrival - sleep - crash};
@@ -235,7 +239,8 @@ std::optional<model::Scenario> Stage::scenario_of(const Experiment& experiment) 
   const Duration before = kStart + experiment.earlier_jobs * parts.ttl + experiment.idle;
   Duration jobs = (2 + experiment.later_jobs) * experiment.job;
   for (const Rival& rival : experiment.rivals) jobs += rival.jobs * rival.job.value_or(Duration());
-  load.until_ms = plan::to_ms(before + jobs + waiting_rival(experiment.size).wait + parts.ttl);
+  const Duration wait = waiting_rival(experiment.size).wait + experiment.patience;
+  load.until_ms = plan::to_ms(before + jobs + wait + parts.ttl);
   return subject.scenario_of({std::move(load), faults_of(experiment)});
 }
 

@@ -10,7 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/src/plan/trial_parts.h"
+#include "reports/check/thresholds.h"
+#include "scenarios/src/plan/incidents.h"
 
 namespace holdfast::suite {
 
@@ -35,6 +36,8 @@ enum Phase : std::uint16_t {
   kDuringFsync = 1 << 11,
   // A rival just has time to enter. After an earlier onset, the fault may have come to block it.
   kNearEnd = 1 << 12,
+  // The job is so short that its write comes when the key has the least time left.
+  kWriteAtRenewal = 1 << 13,
 };
 using Phases = int;
 
@@ -43,19 +46,23 @@ struct Onset {
   Phase phase = kBeforeAcquire;
   model::Trigger when = {};
   model::Trigger when_to_stop = when;  // For a pause or a crash. See plan::Site::between.
+  std::optional<Duration> job = {};    // If set, the job must have this length.
 };
 
-// What a FaultForm needs to know about a run.
+// What a FaultVariant needs to know about a run.
 struct Placement {
   std::string victim;  // The client that the fault hits, if it hits one.
   Onset onset;
   Duration size;
   bool heals;  // A fault whose size is not its duration ends soon. Otherwise it stays.
   std::vector<std::string> holders, rivals;
+  // If set, the servers that failed for good restart, and the network heals, this long after the
+  // onset. That is later than any promotion.
+  std::optional<Duration> repair_after = {};
 };
 
-// One way in which the fault of a row can happen.
-struct FaultForm {
+// One set of faults by which a form of an incident can happen.
+struct FaultVariant {
   enum class Target : std::uint8_t { servers, holder, rival };
   Target target = Target::servers;
   Phases for_overlap = 0;   // Where it begins in the runs that look for two holders.
@@ -67,6 +74,22 @@ struct FaultForm {
   bool drops_packets = false;   // It lasts until TCP retransmits, which depends on the seed.
   Duration promotes_after{};    // Until then, a rival is still served by the old master.
   bool has_new_rivals = false;  // Each rival starts when it arrives, and only then connects.
+  bool ignores_size = false;    // It is over at once, although its row has a size.
+  bool stops_masters = false;   // They are silent for its size, which can start a failover.
+  bool delays_writes =
+      false;                  // It hits the link to the resource, so a write can outlast the lease.
+  bool needs_repair = false;  // It lasts until Placement::repair_after.
+  // The old master replicates until the promotion, so only a grant between that and the client's
+  // move to the new master can be lost. That time may be short.
+  bool is_planned = false;
+  Duration old_master_lingers{};  // How much longer than Stage::takeover it may grant locks.
+};
+
+// A way in which an incident happens, as an operator would name it. Each has its own figures.
+struct FaultForm {
+  std::string name;  // Empty if its row never has another form.
+  std::vector<FaultVariant> variants;
+  int servers = 0;  // For RowInfo::counts_servers: how many fail.
 };
 
 struct Rival {
@@ -77,10 +100,12 @@ struct Rival {
 };
 
 struct Experiment {
-  const FaultForm* form = nullptr;
+  const FaultVariant* variant = nullptr;
   Onset onset = {};
   Duration size{};
   bool heals = false;  // As in Placement.
+  std::optional<Duration> repair_after = {};
+  Duration patience{};  // Each rival waits this much longer.
 
   int earlier_jobs = 0;  // A first does this many short jobs, and then sleeps for `idle`.
   Duration idle{};
@@ -96,6 +121,8 @@ struct Experiment {
 struct Stage {
   // Simulates a few jobs. `subject` must outlive the stage. Throws like SimRun::run().
   explicit Stage(const plan::Subject& subject);
+  Stage(const Stage&) = delete;
+  Stage& operator=(const Stage&) = delete;
 
   // Returns nullopt if the run would exceed a limit of the file format.
   std::optional<model::Scenario> scenario_of(const Experiment& experiment) const;
@@ -105,6 +132,7 @@ struct Stage {
 
   const plan::Subject& subject;
   const plan::TrialParts parts;
+  const plan::Incidents incidents{parts};
 
   // When A first calls. Clients have connected by then, and a fault can begin before it.
   static constexpr Ms kStart{500};
@@ -114,6 +142,12 @@ struct Stage {
   // The time in which a replica takes over. A Cluster needs up to two timeouts to agree on a
   // failure, and one second covers the delays of a manual failover.
   const Ms takeover{2 * plan::failover_ms(subject.scenario) + 1'000};
+  // The time in which a lock that can recover does so. After a split vote, Sentinel waits for twice
+  // its failover-timeout.
+  const Duration longest_recovery{
+      takeover + parts.long_wait +
+      std::max(Duration(check::kLongestRecovery),
+               2 * find_server(subject.scenario, incidents.master)->monitor.failover_timeout)};
   std::optional<Duration> timeout = {};  // When A gives up on a reply, if it does within a TTL.
   std::vector<std::string> keys = {};    // What a holder has on the servers.
 };

@@ -1,7 +1,9 @@
 #include "scenarios/src/suite/measure/fault_forms.h"
 
 #include <algorithm>
-#include <ranges>
+#include <tuple>
+
+#include "reports/text/plain_text.h"
 
 namespace holdfast::suite {
 namespace {
@@ -11,19 +13,23 @@ using model::Direction;
 using model::Fault;
 using model::Partition;
 using model::PartitionMode;
+using plan::Hosts;
 using plan::on_process;
+using plan::Promotion;
+using plan::Stop;
 using Forms = std::vector<FaultForm>;
-using Hosts = std::vector<std::string>;
-using enum FaultForm::Target;
+using Variants = std::vector<FaultVariant>;
+using enum FaultVariant::Target;
 
 constexpr Phases kAtCommands = kInAcquire | kInRenewal | kInRelease;
 constexpr Phases kBeforeCalls = kBeforeAcquire | kBeforeRenewal | kBeforeRelease;
 constexpr Phases kWhileHolding = kGranted | kBeforeRenewal;
+constexpr Phases kWhileWorking = kWhileHolding | kWriteAtRenewal | kBeforeWrite;
 
 // A replica acknowledges its master's writes once a second, so a shorter lag goes unnoticed.
 constexpr Ms kLongestLag{1'000};
-// A Kubernetes service moves about this fast. A longer time only adds to the blocked time.
-constexpr Ms kNameMovesAfter{100};
+// Sentinel demotes an old master 8 s after it has seen it as a master, and looks every 10 s.
+constexpr Ms kUntilDemoted{20'000};
 
 // Returns a fault on the victim's process, which lasts for its size if it has one.
 auto on_victim(const Fault& effect) {
@@ -47,6 +53,15 @@ auto on_masters(const Stage& stage, const Fault& effect) {
   };
 }
 
+// Returns the hosts to which a client may talk about the lock.
+Hosts redis_hosts(const Stage& stage) {
+  const model::Scenario& scenario = stage.subject.scenario;
+  if (!scenario.cluster && scenario.sentinels.empty()) return stage.parts.masters;
+  Hosts all = server_names(scenario);
+  all.insert(all.end(), scenario.sentinels.begin(), scenario.sentinels.end());
+  return all;
+}
+
 Forms pauses() {
   const auto pause = on_victim(model::Pause{});
   // The client's timeout is already running, but its request leaves only after the pause.
@@ -54,62 +69,138 @@ Forms pauses() {
     at.onset.when_to_stop = {.at = Stage::kStart + std::chrono::microseconds(1)};
     return pause(at);
   };
-  return {{holder, kWhileHolding | kBeforeWrite | kAtCommands, kAtCommands | kWhileWaiting, pause},
-          {holder, 0, kBeforeAcquire, while_connecting}};
+  return {
+      {"stopped process",
+       {{holder, kWhileHolding | kBeforeWrite | kAtCommands, kAtCommands | kWhileWaiting, pause},
+        {holder, 0, kBeforeAcquire, while_connecting}}},
+      {"stopped clock",
+       {{holder, kWhileHolding, kGranted, on_victim(ClockChange{ClockChange::Mode::freeze})}}}};
 }
 
 Forms network_delays(const Stage& stage) {
-  const auto delay = [&stage](Direction direction) {
-    return [&stage, direction](const Placement& at) {
-      return stage.parts.on_masters(model::Delay{at.size, direction}, at.victim, at.onset.when,
-                                    at.heals ? std::optional(stage.lead) : std::nullopt);
+  const auto delay = [&stage](Direction direction, const Hosts& hosts) {
+    return [&stage, direction, hosts](const Placement& at) {
+      const Duration by = direction == Direction::both ? at.size / 2 : at.size;
+      Faults faults;
+      for (const std::string& host : hosts) {
+        faults.push_back({model::Delay{by, direction}, at.victim, host, at.onset.when,
+                          at.heals ? std::optional(stage.lead) : std::nullopt});
+      }
+      return faults;
     };
   };
+
   // After an earlier job, an acquire needs fewer round trips, and so outlasts a longer delay. A
   // short delay then also hits the request itself, and not only the opening of its connection.
-  return {{holder, kBeforeCalls | kBetweenJobs, kBeforeAcquire, delay(Direction::to_client), true},
-          {holder, kBeforeCalls, kBeforeCalls | kBetweenJobs, delay(Direction::to_server), true}};
+  const Hosts& masters = stage.parts.masters;
+  const auto late_replies = delay(Direction::to_client, masters);
+  Variants to_redis{{holder, kBeforeCalls | kBetweenJobs, kBeforeAcquire, late_replies, true},
+                    {holder, kBeforeCalls, kBeforeCalls | kBetweenJobs,
+                     delay(Direction::to_server, masters), true}};
+
+  // A delay can end after it has hit an attempt and its clean-up, but not the next attempt.
+  if (stage.timeout) {
+    to_redis.push_back({holder, kInAcquire, 0, [&stage, late_replies](const Placement& at) {
+                          Faults faults = late_replies(at);
+                          for (auto& one : faults) one.duration = *stage.timeout + stage.lead;
+                          return faults;
+                        }});
+  }
+  if (stage.parts.resource == nullptr) return {{"slow link to Redis", to_redis}};
+
+  Hosts all = redis_hosts(stage);
+  all.push_back(stage.subject.scenario.guarded_server.name);
+  constexpr Phases kBeforeAccesses = kBeforeAcquire | kBetweenJobs | kWhileWorking;
+  Variants to_all{{holder, kBeforeAccesses, kBeforeAcquire, delay(Direction::to_client, all), true},
+                  {holder, kBeforeAccesses, kBeforeWrite, delay(Direction::to_server, all), true},
+                  {holder, kBeforeRenewal, 0, delay(Direction::both, all)}};
+  for (FaultVariant& variant : to_all) variant.delays_writes = true;
+  return {{"slow link to Redis", to_redis}, {"all links slow", to_all}};
 }
 
-Forms outages(const Stage& stage) {
+Forms partitions(const Stage& stage) {
+  const auto cut_off = [&stage](PartitionMode mode) {
+    return [&stage, mode](const Placement& at) {
+      Hosts resource;
+      if (stage.parts.resource != nullptr) resource = {stage.subject.scenario.guarded_server.name};
+      return Faults{stage.incidents.split({{at.victim}, resource, mode}, {at.onset.when, at.size})};
+    };
+  };
+  Variants variants{
+      {holder, kWhileWorking | kInAcquire | kInRenewal, kBeforeCalls | kBeforeWrite,
+       cut_off(PartitionMode::hold), true, true},
+      {holder, kWhileWorking, kBeforeRelease | kInAcquire, cut_off(PartitionMode::refuse)}};
+  for (FaultVariant& variant : variants) variant.delays_writes = true;
+  return {{"", variants}};
+}
+
+Variants lost_links(const Stage& stage) {
   const auto cut = [&](PartitionMode mode, Direction direction = Direction::both) {
     return on_links(stage, Partition{mode, direction});
   };
-  const auto refused = cut(PartitionMode::refuse);
   // A first acquire may load its script on each master by itself. Only a later one sets all keys
   // at once, so that they all age while the replies are missing.
   constexpr Phases kBeforeReplies = kInAcquire | kInRenewal | kBetweenJobs;
-  Forms forms{
-      {holder, kBeforeCalls, kBeforeRelease | kInAcquire | kWhileWaiting, refused},
+  Variants variants{
+      {holder, kBeforeCalls, kBeforeRelease | kInAcquire | kWhileWaiting,
+       cut(PartitionMode::refuse)},
       {holder, kBeforeRenewal | kInAcquire | kInRenewal, kBeforeCalls, cut(PartitionMode::hold),
        true, true},
-      {holder, kBeforeRenewal, kBeforeRelease, on_links(stage, plan::rejected_writes())},
       {holder, kBeforeRenewal | kAtCommands, kInAcquire, cut(PartitionMode::stall)},
       {holder, kBeforeReplies, kInAcquire, cut(PartitionMode::buffer, Direction::to_client), true},
       {holder, kBeforeReplies, 0, cut(PartitionMode::hold, Direction::to_client), true, true}};
 
+  // A client that has lost its Sentinels or the other nodes too needs longer to return.
+  if (redis_hosts(stage) != stage.parts.masters) {
+    for (const PartitionMode mode : {PartitionMode::refuse, PartitionMode::hold}) {
+      const auto from_all = [&stage, mode](const Placement& at) {
+        return Faults{stage.incidents.split({{at.victim}, {}, mode}, {at.onset.when, at.size})};
+      };
+      variants.push_back(
+          {holder, kBeforeRenewal, kBeforeRelease, from_all, false, mode == PartitionMode::hold});
+    }
+  }
+
   const std::size_t masters = stage.parts.masters.size(), majority = masters / 2 + 1;
-  if (majority == masters) return forms;
+  if (majority == masters) return variants;
 
   // A client that still reaches a minority retries at other times.
-  for (FaultForm form : {forms[0], forms[1]}) {
-    form.for_overlap = form.for_recovery = kBeforeCalls;
-    form.faults = [from_all = form.faults, majority](const Placement& at) {
+  for (FaultVariant variant : {variants[0], variants[1]}) {
+    variant.for_overlap = variant.for_recovery = kBeforeCalls;
+    variant.faults = [from_all = variant.faults, majority](const Placement& at) {
       Faults faults = from_all(at);
       faults.resize(majority);
       return faults;
     };
-    forms.push_back(std::move(form));
+    variants.push_back(std::move(variant));
   }
-  return forms;
+  return variants;
+}
+
+Forms outages(const Stage& stage) {
+  const FaultVariant hang{.for_overlap = kBeforeAcquire | kWhileHolding,
+                          .for_recovery = kInAcquire | kBeforeRelease,
+                          .faults =
+                              [&stage](const Placement& at) {
+                                return stage.parts.on_masters(model::Pause{}, "", at.onset.when,
+                                                              at.size);
+                              },
+                          .stops_masters = true};
+  return {{"Redis unreachable", lost_links(stage)},
+          {"writes rejected",
+           {{holder, kWhileHolding, kBeforeRelease, on_links(stage, plan::rejected_writes())}}},
+          {"Redis hangs", {hang}}};
 }
 
 // A jump is the worst way for a clock to gain a given time, so these rows need no drift.
 Forms server_clocks(const Stage& stage) {
-  const auto jump = [&stage](const Placement& at) {
-    return on_masters(stage, ClockChange{.step = at.size})(at);
+  const auto jump = [&stage](int sign) {
+    return [&stage, sign](const Placement& at) {
+      return on_masters(stage, ClockChange{.step = sign * at.size})(at);
+    };
   };
-  return {{servers, kBeforeAcquire | kWhileHolding | kNearEnd, kGranted, jump}};
+  return {{"jump ahead", {{servers, kBeforeAcquire | kWhileHolding | kNearEnd, kGranted, jump(1)}}},
+          {"jump back", {{servers, kBeforeAcquire | kGranted, kGranted, jump(-1)}}}};
 }
 
 Forms client_clocks() {
@@ -118,46 +209,54 @@ Forms client_clocks() {
       return Faults{on_process(ClockChange{.step = sign * at.size}, at.victim, at.onset.when)};
     };
   };
-  return {{holder, kWhileHolding, kGranted, on_victim(ClockChange{ClockChange::Mode::freeze})},
-          {holder, kBeforeAcquire | kWhileHolding, kWhileWaiting, jump(-1)},
-          {holder, kGranted, 0, jump(1)},
-          {rival, kBeforeAcquire, 0, jump(1)}};
+  return {{"jump ahead", {{holder, kGranted, 0, jump(1)}, {rival, kBeforeAcquire, 0, jump(1)}}},
+          {"jump back", {{holder, kBeforeAcquire | kWhileHolding, kWhileWaiting, jump(-1)}}}};
 }
 
 Forms minority_outages(const Stage& stage) {
-  const std::size_t minority = (stage.parts.masters.size() - 1) / 2;
-  if (minority == 0) return {};
-
   Forms forms;
-  for (const Fault& failure :
-       {Fault(model::Crash{}), Fault(model::Pause{}), Fault(plan::rejected_writes())}) {
-    // A lock that asks its masters in turn suffers most if the first ones fail.
-    const auto on_first = [all = on_masters(stage, failure), minority](const Placement& at) {
-      Faults faults = all(at);
-      faults.resize(minority);
-      return faults;
-    };
-    forms.push_back({servers, kBeforeCalls | kGranted | kAfterRace, kBeforeCalls, on_first});
+  for (std::size_t count = 1; 2 * count < stage.parts.masters.size(); ++count) {
+    FaultForm form{report::counted(count, "server"), {}, static_cast<int>(count)};
+    for (const Fault& failure :
+         {Fault(model::Crash{}), Fault(model::Pause{}), Fault(plan::rejected_writes())}) {
+      // A lock that asks its masters in turn suffers most if the first ones fail.
+      const auto on_first = [&stage, failure, count](const Placement& at) {
+        Faults faults = std::holds_alternative<model::Crash>(failure)
+                            ? on_masters(stage, model::Crash{.restart_after = at.repair_after})(at)
+                            : stage.parts.on_masters(failure, "", at.onset.when, at.repair_after);
+        faults.resize(count);
+        return faults;
+      };
+      form.variants.push_back({.for_overlap = kBeforeCalls | kGranted | kAfterRace,
+                               .for_recovery = kBeforeCalls,
+                               .faults = on_first,
+                               .needs_repair = true});
+    }
+    forms.push_back(std::move(form));
   }
   return forms;
 }
 
-Forms restarts(const Stage& stage, const Fault& effect) {
-  Forms forms{{servers, kWhileHolding | kAtCommands,
-               kAtCommands | kGranted | kBeforeRelease | kBetweenJobs, on_masters(stage, effect)}};
+Forms restarts(const Stage& stage, Stop stop) {
+  const auto restart = [&stage](Stop how) {
+    return [&stage, how](const Placement& at) {
+      return stage.incidents.restart(how, at.onset.when, at.size);
+    };
+  };
+  Variants variants{{servers, kWhileHolding | kAtCommands,
+                     kAtCommands | kGranted | kBeforeRelease | kBetweenJobs, restart(stop)}};
 
   // A server can die after it has saved a key, and before it replies.
   const auto always_syncs = [&](const std::string& master) {
     return find_server(stage.subject.scenario, master)->persistence ==
            model::Persistence::aof_always;
   };
-  const auto before_reply = [&stage, effect](const Placement& at) {
-    Faults faults = stage.parts.on_masters(effect, "", delayed(at.onset.when, stage.round_trip));
-    std::ranges::move(on_links(stage, model::DropReply{})(at), std::back_inserter(faults));
-    return faults;
+  const auto before_reply = [&stage, stop](const Placement& at) {
+    return plan::joined(stage.incidents.restart(stop, delayed(at.onset.when, stage.round_trip)),
+                        on_links(stage, model::DropReply{})(at));
   };
   if (std::ranges::all_of(stage.parts.masters, always_syncs)) {
-    forms.push_back({servers, 0, kInAcquire, before_reply});
+    variants.push_back({servers, 0, kInAcquire, before_reply});
   }
 
   // A server may just have saved its data, and so keep the key of a call that fails.
@@ -166,135 +265,247 @@ Forms restarts(const Stage& stage, const Fault& effect) {
            server.persistence != model::Persistence::aof_always;
   };
   if (std::ranges::any_of(stage.subject.scenario.servers, saves_now_and_then)) {
-    forms.front().for_overlap |= kDuringFsync;
-    forms.push_back({servers, 0, kAtCommands | kBeforeRelease,
-                     on_masters(stage, model::Restart{.orderly = true})});
+    variants.front().for_overlap |= kDuringFsync;
+    variants.push_back({servers, 0, kAtCommands | kBeforeRelease, restart(Stop::orderly)});
   }
-  return forms;
+
+  // A lost key does most harm if the servers return at once. A downtime also keeps a holder from
+  // renewing and releasing.
+  for (FaultVariant& variant : variants) variant.ignores_size = true;
+  variants.push_back({.for_overlap = kBeforeAcquire | kWhileHolding,
+                      .for_recovery = kBeforeAcquire | kBeforeRelease,
+                      .faults = restart(stop),
+                      .stops_masters = true});
+  return {{"", variants}};
 }
 
 Forms evictions(const Stage& stage) {
-  constexpr std::size_t kMostKeys = 4;  // A fair lock has three.
-  Forms forms{{servers, kWhileHolding, kGranted | kBetweenJobs, on_masters(stage, model::Flush{})}};
-  if (stage.keys.size() == 1) return forms;
-
-  for (const std::string& key : stage.keys | std::views::take(kMostKeys)) {
-    if (history::token_text(key) != key) continue;  // A file cannot name a binary key.
-    forms.emplace_back(FaultForm(forms.front())).faults = on_masters(stage, model::Evict{key});
+  const FaultVariant flush{servers, kWhileHolding, kGranted | kBetweenJobs,
+                           on_masters(stage, model::Flush{})};
+  Variants variants{flush};
+  const std::size_t keys =
+      stage.keys.size() == 1 ? 0 : stage.incidents.evictions(stage.keys, {}).size();
+  for (std::size_t i = 0; i < keys; ++i) {
+    variants.emplace_back(flush).faults = [&stage, i](const Placement& at) {
+      return stage.incidents.evictions(stage.keys, at.onset.when).at(i);
+    };
   }
-  return forms;
+  return {{"", variants}};
 }
 
-// The faults that replace the first master that has replicas.
+// The incidents that replace the first master that has replicas.
 class Failovers {
  public:
-  explicit Failovers(const Stage& stage) : stage_(stage) {
-    for (const std::string& master : stage.parts.masters) {
-      master_ = master;
-      for (const model::ServerSpec& server : scenario_.servers) {
-        if (server.replica_of == master) replicas_.push_back(server.name);
-      }
-      if (!replicas_.empty()) break;
-    }
-  }
+  explicit Failovers(const Stage& stage) : stage_(stage) {}
 
-  Forms dead_masters() const {
-    if (replicas_.empty()) return {};
-    Forms forms;
+  Forms failovers() const {
+    if (replicas().empty()) return {};
+    Variants dead = dead_masters({}, {}, {last_replica()}), handovers{planned({last_replica()})};
+    if (!incidents_.is_automatic) {
+      dead.push_back(dead_masters({}, {}, by_name()).front());
+      handovers.push_back(planned(by_name()));
+    }
+
+    Variants all_lag, one_lags;
     for (const Duration lag : {Duration(stage_.lead), Duration(kLongestLag)}) {
-      forms.push_back(form(lag, [*this, lag](const Placement& at) {
-        Faults faults;
-        for (const std::string& replica : replicas_) {
-          faults.push_back({Partition{PartitionMode::buffer}, master_, replica, at.onset.when});
-        }
-        faults.push_back(on_process(model::Crash{}, master_, delayed(at.onset.when, lag)));
-        return with_promotion(faults, delayed(at.onset.when, lag));
-      }));
+      std::ranges::move(dead_masters(replicas(), lag, {last_replica()}),
+                        std::back_inserter(all_lag));
     }
+    for (const std::string& one : replicas().size() > 1 ? distinct_replicas() : Hosts()) {
+      std::ranges::move(dead_masters({one}, kLongestLag, {one}), std::back_inserter(one_lags));
+    }
+
+    Forms forms{{"dead master", dead},
+                {"replicas lag", all_lag},
+                {"one replica lags", one_lags},
+                {"planned failover", handovers},
+                {"hung master", {hung_master()}}};
+    if (scenario_.cluster) {
+      forms.push_back(
+          {"forced failover",
+           {planned({last_replica()}, "force"), planned({last_replica()}, "takeover")}});
+    }
+    std::erase_if(forms, [](const FaultForm& form) { return form.variants.empty(); });
     return forms;
   }
 
-  // Returns splits that leave the master and `kept` of its replicas with the holders or the rivals.
-  Forms splits(std::size_t kept) const {
-    if (replicas_.size() <= kept) return {};
-    const auto split = [&](PartitionMode mode, Duration delay, bool keeps_rivals = false) {
-      return form(delay, [=, *this](Placement at) {
-        if (keeps_rivals) std::swap(at.holders, at.rivals);
-        const Partition effect{.mode = mode, .groups = sides(at, kept)};
-        return with_promotion({{.effect = effect, .when = at.onset.when}},
-                              delayed(at.onset.when, delay));
-      });
-    };
-    const auto isolating_holders = [&](Duration delay) {
-      FaultForm isolated = split(PartitionMode::hold, delay, /*keeps_rivals=*/true);
-      isolated.for_overlap = kWhileHolding;
-      isolated.for_recovery = kBetweenJobs;
-      return isolated;
-    };
-    Forms forms{split(PartitionMode::refuse, stage_.lead), split(PartitionMode::hold, stage_.lead),
-                isolating_holders(stage_.lead)};
-    if (is_automatic()) return forms;
-
-    // After one TTL, the key has expired on the side on which the holder cannot renew it.
-    forms.push_back(split(PartitionMode::refuse, stage_.parts.ttl));
-    forms.push_back(isolating_holders(stage_.parts.ttl + stage_.lead));
-    return forms;
-  }
-
-  Forms moving_names() const {
-    if (replicas_.empty() || is_automatic()) return {};
-    const auto move = [&](bool is_dead, std::optional<Duration> demoted_after) {
-      return form(kNameMovesAfter, [=, *this](const Placement& at) {
-        const model::Promote promote{.name_moves_after = kNameMovesAfter,
-                                     .old_master_demoted_after = demoted_after};
-        Faults faults;
-        if (is_dead) faults.push_back(on_process(model::Crash{}, master_, at.onset.when));
-        faults.push_back(on_process(promote, replicas_.back(), at.onset.when));
-        return faults;
-      });
-    };
+  Forms split_brains() const {
+    if (replicas().empty()) return {};
+    Forms forms{{"isolated master", splits({})}};
+    if (replicas().size() > 1)
+      forms.push_back({"replica on each side", splits({replicas().front()})});
+    if (incidents_.is_automatic) return forms;
 
     // If the old master stays writable, only a new process reaches the new one.
-    Forms forms{move(false, {}), move(true, {}), move(false, Duration())};
-    forms.front().has_new_rivals = true;
+    FaultVariant writable = variant(plan::kNameMovesAfter, [*this](const Placement& at) {
+      return incidents_.second_master({at.onset.when, at.repair_after}, by_name());
+    });
+    writable.has_new_rivals = true;
+    forms.push_back({"host name moves", {writable}});
     return forms;
   }
 
  private:
-  bool is_automatic() const {
-    return scenario_.cluster || !find_server(scenario_, master_)->monitor.sentinels.empty();
+  const Hosts& replicas() const { return incidents_.replicas; }
+  const std::string& last_replica() const { return replicas().back(); }
+  Promotion by_name() const { return {.replica = last_replica(), .moves_name = true}; }
+
+  // Returns one replica for each set of settings that can matter once it is a master.
+  Hosts distinct_replicas() const {
+    const auto settings = [&](const std::string& name) {
+      const model::ServerSpec& one = *find_server(scenario_, name);
+      return std::tuple(one.version, one.clock_offset, one.clock_ppm, one.min_replicas_to_write,
+                        one.min_replicas_max_lag);
+    };
+    Hosts distinct;
+    for (const std::string& one : replicas()) {
+      if (std::ranges::count(distinct, settings(one), settings) == 0) distinct.push_back(one);
+    }
+    return distinct;
   }
 
-  FaultForm form(Duration promotes_after, std::function<Faults(const Placement&)> faults) const {
+  // Returns the choices of Sentinels that fail with the master. If that loss prevents the failover,
+  // they may also have a machine of their own, so that fewer Sentinels never look safer.
+  std::vector<Hosts> lost_sentinels() const {
+    if (incidents_.needs_local_sentinel) return {incidents_.local_sentinel, {}};
+    return {incidents_.local_sentinel};
+  }
+
+  FaultVariant variant(Duration promotes_after,
+                       std::function<Faults(const Placement&)> faults) const {
     const Phases race = stage_.parts.masters.size() > 1 ? kAfterRace : 0;
     return {.for_overlap = kBeforeAcquire | kWhileHolding | kBetweenJobs | race,
             .for_recovery = kBeforeAcquire | kInAcquire | kBeforeRelease,
             .faults = std::move(faults),
-            .promotes_after = promotes_after};
+            .promotes_after = promotes_after,
+            .needs_repair = true};
   }
 
-  // Adds the promotion that an operator makes, unless Sentinel or Redis Cluster does.
-  Faults with_promotion(Faults faults, const model::Trigger& when) const {
-    if (!is_automatic()) faults.push_back(on_process(model::Promote{}, replicas_.back(), when));
-    return faults;
-  }
+  // The master dies `lag` after it has last reached the `lagging` replicas.
+  Variants dead_masters(const Hosts& lagging, Duration lag, const Promotion& promotion) const {
+    Variants variants;
+    for (const Hosts& sentinels : lost_sentinels()) {
+      const auto faults = [=, *this](const Placement& at) {
+        const plan::Timing death{delayed(at.onset.when, lag), at.repair_after};
+        return plan::joined(incidents_.lag(lagging, {at.onset.when, at.repair_after}),
+                            incidents_.dead_master(death, promotion, sentinels));
+      };
+      variants.push_back(variant(
+          promotion.moves_name ? Duration(plan::kNameMovesAfter) : lag + stage_.lead, faults));
 
-  std::vector<Hosts> sides(const Placement& at, std::size_t kept) const {
-    Hosts near = at.holders, far = at.rivals;
-    near.push_back(master_);
-    std::copy_n(replicas_.begin(), kept, std::back_inserter(near));
-    for (const std::string& server : server_names(scenario_)) {
-      if (std::ranges::count(near, server) == 0) far.push_back(server);
+      // Replicas that keep up lack only a write that is under way.
+      if (lagging.empty()) variants.back().for_overlap = kWhileHolding;
     }
-    far.insert(far.end(), scenario_.sentinels.begin(), scenario_.sentinels.end());
-    return {near, far};
+    return variants;
+  }
+
+  // The master resumes after the failover, and runs the commands that have waited in its sockets.
+  FaultVariant hung_master() const {
+    FaultVariant hang = variant(stage_.lead, [*this](const Placement& at) {
+      return incidents_.hung_master({at.onset.when, stage_.takeover},
+                                    {last_replica(), stage_.lead});
+    });
+    hang.for_overlap = kBeforeAcquire | kInAcquire | kWhileHolding;
+    hang.for_recovery = kInAcquire | kBeforeRelease;
+    hang.needs_repair = false;
+    return hang;
+  }
+
+  FaultVariant planned(const Promotion& promotion, const std::string& mode = {}) const {
+    const Duration delay = promotion.moves_name ? plan::kNameMovesAfter : stage_.lead;
+    FaultVariant handover = variant(delay, [=, *this](const Placement& at) {
+      return incidents_.planned_failover(at.onset.when, promotion, mode);
+    });
+    handover.for_overlap |= kInAcquire;
+    handover.needs_repair = false;
+    handover.is_planned = true;
+
+    // A process that is connected to the old master may stay there until Sentinel demotes it.
+    if (!incidents_.local_sentinel.empty()) {
+      handover.has_new_rivals = true;
+      handover.old_master_lingers = kUntilDemoted;
+    }
+    return handover;
+  }
+
+  // Returns splits that leave the master and the `kept` replicas with the holders or the rivals.
+  Variants splits(const Hosts& kept) const {
+    Variants variants;
+    for (Hosts hosts : lost_sentinels()) {
+      hosts.insert(hosts.begin(), kept.begin(), kept.end());
+      hosts.insert(hosts.begin(), incidents_.master);
+      variants.push_back(split(hosts, PartitionMode::refuse, stage_.lead));
+      variants.push_back(split(hosts, PartitionMode::hold, stage_.lead));
+      variants.push_back(isolating_holders(hosts, stage_.lead));
+      variants.push_back(healing(split(hosts, PartitionMode::refuse, stage_.lead)));
+      if (incidents_.is_automatic) continue;
+
+      // After one TTL, the key has expired on the side on which the holder cannot renew it.
+      variants.push_back(split(hosts, PartitionMode::refuse, stage_.parts.ttl));
+      variants.push_back(isolating_holders(hosts, stage_.parts.ttl + stage_.lead));
+    }
+    return variants;
+  }
+
+  // `hosts` stay with the holders. An operator promotes a replica after `delay`.
+  FaultVariant split(const Hosts& hosts, PartitionMode mode, Duration delay) const {
+    return variant(delay, [=, *this](const Placement& at) {
+      plan::Sides sides{at.holders, at.rivals, mode};
+      sides.first.insert(sides.first.end(), hosts.begin(), hosts.end());
+      return incidents_.split_brain(sides, {at.onset.when, at.repair_after},
+                                    {last_replica(), delay});
+    });
+  }
+
+  FaultVariant isolating_holders(const Hosts& hosts, Duration delay) const {
+    FaultVariant isolated = split(hosts, PartitionMode::hold, delay);
+    isolated.for_overlap = kWhileHolding;
+    isolated.for_recovery = kBetweenJobs;
+    isolated.faults = [with_holders = isolated.faults](Placement at) {
+      std::swap(at.holders, at.rivals);
+      return with_holders(at);
+    };
+    return isolated;
+  }
+
+  // Lets a split heal after the failover. The new master then has replicas again, so WAIT succeeds
+  // there, while a holder may still have a grant of the old master.
+  FaultVariant healing(FaultVariant lasting) const {
+    lasting.for_overlap = kGranted | kBetweenJobs;
+    lasting.for_recovery = kBeforeRelease;
+    lasting.needs_repair = false;
+    if (!incidents_.local_sentinel.empty()) lasting.old_master_lingers = kUntilDemoted;
+    lasting.faults = [faults = lasting.faults, length = stage_.takeover](Placement at) {
+      at.repair_after = length;
+      return faults(at);
+    };
+    return lasting;
   }
 
   const Stage& stage_;
+  const plan::Incidents& incidents_ = stage_.incidents;
   const model::Scenario& scenario_ = stage_.subject.scenario;
-  std::string master_;
-  Hosts replicas_;
 };
+
+Forms only(const FaultVariant& variant) { return {{"", {variant}}}; }
+
+Forms slot_migrations(const Stage& stage) {
+  const model::Scenario& scenario = stage.subject.scenario;
+  if (!scenario.cluster) return {};
+
+  // Clients get ASK for this long. That is longer than their usual retries.
+  constexpr Ms kLength{1'000};
+  const model::MigrateSlot migration{stage.subject.stored_key(stage.parts.key)};
+  Variants variants;
+  for (const model::ServerSpec& server : scenario.servers) {
+    if (!server.replica_of.empty() || server.name == stage.incidents.master) continue;
+    variants.push_back({servers, kBeforeAcquire | kWhileHolding, kBeforeAcquire | kBeforeRelease,
+                        [=, target = server.name](const Placement& at) {
+                          return Faults{on_process(migration, target, at.onset.when, kLength)};
+                        }});
+  }
+  return variants.empty() ? Forms() : Forms{{"", variants}};
+}
 
 }  // namespace
 
@@ -302,11 +513,13 @@ std::vector<FaultForm> forms_of(Row row, const Stage& stage) {
   switch (row) {
     case Row::no_fault:
     case Row::long_work:
-      return {{servers, kGranted | kAfterRace, kGranted}};
+      return only({servers, kGranted | kAfterRace, kGranted});
     case Row::pause:
       return pauses();
     case Row::network_delay:
       return network_delays(stage);
+    case Row::partition:
+      return partitions(stage);
     case Row::outage:
       return outages(stage);
     case Row::server_clock:
@@ -314,31 +527,30 @@ std::vector<FaultForm> forms_of(Row row, const Stage& stage) {
     case Row::client_clock:
       return client_clocks();
     case Row::client_crash:
-      return {{holder, 0, kGranted | kAtCommands | kWhileWaiting, on_victim(model::Crash{})}};
+      return only({holder, 0, kGranted | kAtCommands | kWhileWaiting, on_victim(model::Crash{})});
     case Row::cancel:
       if (!worlds::can_cancel(stage.subject.scenario)) return {};
-      return {{holder, kInAcquire | kGranted, kInAcquire | kGranted | kWhileWaiting,
-               on_victim(model::Cancel{})}};
+      return only({holder, kInAcquire | kGranted, kInAcquire | kGranted | kWhileWaiting,
+                   on_victim(model::Cancel{})});
     case Row::dropped_reply:
-      return {{holder, kAtCommands, kAtCommands | kWhileWaiting,
-               on_links(stage, model::DropReply{.then_reset = true})}};
+      return only({holder, kAtCommands, kAtCommands | kWhileWaiting,
+                   on_links(stage, model::DropReply{.then_reset = true})});
     case Row::minority_outage:
       return minority_outages(stage);
     case Row::restart:
-      return restarts(stage, model::Restart{});
-    case Row::power_loss:  // Like a restart, it is over before anyone can try to reconnect.
-      return restarts(
-          stage, model::Crash{.power_loss = true, .restart_after = std::chrono::microseconds(1)});
+      return restarts(stage, Stop::kill);
+    case Row::power_loss:
+      return restarts(stage, Stop::power_loss);
     case Row::eviction:
       return evictions(stage);
     case Row::failover:
-      return Failovers(stage).dead_masters();
+      return Failovers(stage).failovers();
     case Row::split_brain:
-      return Failovers(stage).splits(0);
-    case Row::stale_replica:
-      return Failovers(stage).splits(1);
-    case Row::name_moves:
-      return Failovers(stage).moving_names();
+      return Failovers(stage).split_brains();
+    case Row::slot_migration:
+      return slot_migrations(stage);
+    case Row::count:
+      break;
   }
   HOLDFAST_UNREACHABLE();
 }

@@ -1,4 +1,5 @@
-// The faults of each row. scenarios/docs/ci.md describes them for users.
+// The forms of each row. scenarios/docs/ci.md describes them for users. Baselines contain their
+// names.
 #pragma once
 
 #include <vector>
@@ -8,11 +9,8 @@
 
 namespace holdfast::suite {
 
-// Returns the ways in which the row's fault can happen, or none if it does not apply to the lock
+// Returns the ways in which the row's incident can happen, or none if it does not apply to the lock
 // and its servers. They refer to `stage`, which must outlive them.
 std::vector<FaultForm> forms_of(Row row, const Stage& stage);
-
-// Returns true if the row's fault has done its work only once a replica has been promoted.
-inline bool needs_promotion(Row row) { return row >= Row::failover; }
 
 }  // namespace holdfast::suite

@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
+#include <tuple>
 
+#include "reports/check/thresholds.h"
 #include "scenarios/src/suite/measure/fault_forms.h"
 #include "scenarios/src/suite/measure/onsets.h"
 #include "sim/core/retransmission.h"
@@ -33,8 +36,9 @@ constexpr std::uint64_t kSeedsOfSlowTcp = 1 + kPercentsOfTimeout.size();
 
 // A server that loses its fencing counter issues this many tokens again.
 constexpr int kJobsBeforeLostCounter = 10;
-// Redis starts a full sync of a replica after 5 s. This leaves as much again.
-constexpr Ms kResync{10'000};
+
+// A master that returns this long after its detection as dead may meet a failover in progress.
+constexpr std::array kDuringElection{Ms(250), Ms(500), Ms(1'000)};
 
 // Returns the step to which a size is rounded down: a power of ten, from 0.2 to 2 % of the size.
 Duration step_of(Duration size) {
@@ -48,7 +52,7 @@ Duration rounded_down(Duration size) { return size - size % step_of(size); }
 // Rounds a blocked time up to 0.1 s, or to 10 ms for a lock whose TTL is below a second.
 Duration rounded_up(Duration blocked, Duration ttl) {
   const Duration step = ttl < Ms(1'000) ? Ms(10) : Ms(100);
-  return blocked == kForEver ? blocked : (blocked + step - Duration(1)) / step * step;
+  return blocked >= kUntilRepaired ? blocked : (blocked + step - Duration(1)) / step * step;
 }
 
 // Returns the seed with which TCP retransmits latest after an outage of this length. A quarter of
@@ -66,9 +70,9 @@ std::uint64_t seed_of_slowest_tcp(Duration outage) {
   return slowest;
 }
 
-class RowMeter {
+class FormMeter {
  public:
-  RowMeter(const Stage& stage, Duration job, Row row, std::optional<Duration> required)
+  FormMeter(const Stage& stage, Duration job, Row row, std::optional<Duration> required)
       : stage_(stage), job_(job), row_(row), required_(required) {
     if (info(row).has_size) {
       const Duration usual = row == Row::long_work ? std::max(kLongestJobInTtls * ttl_, 2 * job)
@@ -82,10 +86,11 @@ class RowMeter {
     figures_.tolerance = {};
   }
 
-  RowMeasurement measure(const std::vector<FaultForm>& forms) && {
-    if (row_ == Row::long_work && required_) try_whole_job(forms.front(), *required_);
+  RowMeasurement measure(const FaultForm& form) && {
+    const std::vector<FaultVariant>& variants = form.variants;
+    if (row_ == Row::long_work && required_) try_whole_job(variants.front(), *required_);
     if (row_ == Row::no_fault) {
-      try_whole_job(forms.front(), job_);
+      try_whole_job(variants.front(), job_);
       const plan::Subject& subject = stage_.subject;
       if (subject.workload) run(subject.scenario_of({*subject.workload}), plan::kTrialSeed, {});
     }
@@ -95,10 +100,11 @@ class RowMeter {
     std::vector<std::pair<Experiment, Duration>> tried;  // Each with the tolerance that it left.
     for (const Onset& onset : find_onsets(stage_, long_job, {})) {
       const bool is_whole = onset.phase == kBeforeWrite || row_ == Row::no_fault;
-      for (const FaultForm& form : forms) {
-        if ((form.for_overlap & onset.phase) == 0) continue;
-        const Experiment experiment{
-            .form = &form, .onset = onset, .job = is_whole ? job_ : long_job};
+      for (const FaultVariant& variant : variants) {
+        if ((variant.for_overlap & onset.phase) == 0) continue;
+        const Experiment experiment{.variant = &variant,
+                                    .onset = onset,
+                                    .job = onset.job.value_or(is_whole ? job_ : long_job)};
         find_overlap(experiment);
         tried.emplace_back(experiment, figures_.tolerance);
       }
@@ -112,16 +118,20 @@ class RowMeter {
 
     const Duration short_job = std::min<Duration>(job_, stage_.short_job);
     const auto onsets = find_onsets(stage_, short_job, {stage_.waiting_rival({})});
-    for (const FaultForm& form : forms) {
+    for (const FaultVariant& variant : variants) {
       for (const Onset& onset : onsets) {
-        if ((form.for_recovery & onset.phase) == 0) continue;
-        Experiment experiment{.form = &form, .onset = onset, .heals = true, .job = short_job};
+        if ((variant.for_recovery & onset.phase) == 0) continue;
+        Experiment experiment{.variant = &variant, .onset = onset, .heals = true, .job = short_job};
         for (; experiment.seed <= seeds_for(experiment); ++experiment.seed) {
           find_blocked_time(experiment);
         }
       }
     }
 
+    if (row_ == Row::long_work) try_longest_finished_job(variants.front());
+    if (info(row_).has_size) limit_to_completed_sizes();
+    if (figures_.has_one_holder) figures_.servers = form.servers;
+    result_.form.values.fill(form.name);
     figures_.data = data();
     figures_.blocked = rounded_up(figures_.blocked, ttl_);
     if (is_tested_) result_.figures = figures_;
@@ -132,13 +142,22 @@ class RowMeter {
   // -- Runs
 
   // Simulates a run, and adds it to the row's figures. `size` is what it says about the tolerance.
-  WitnessPtr run(std::optional<model::Scenario> scenario, std::uint64_t seed, Duration size) {
+  // `origin` is the run's experiment, if it has one.
+  WitnessPtr run(std::optional<model::Scenario> scenario, std::uint64_t seed, Duration size,
+                 const Experiment* origin = nullptr) {
+    std::optional<Duration> confirmed;
+    const auto simulate = [&] {
+      Observation seen = observe(stage_, *scenario, seed, size);
+      if (seen.blocked != kForEver || origin == nullptr) return seen;
+      if (!confirmed) confirmed = confirm_block(*origin, Duration(seen.measured.blocked_at));
+      seen.blocked = *confirmed;
+      return seen;
+    };
+
     if (scenario && (is_bisecting_ || size == required_)) scenario->sleeping_waiters.reset();
-    Observation seen = scenario ? observe(stage_, *scenario, seed, size) : Observation();
+    Observation seen = scenario ? simulate() : Observation();
     if (scenario) scenario->sleeping_waiters.reset();
-    if (seen.has_skipped_polls && would_change_row(seen)) {
-      seen = observe(stage_, *scenario, seed, size);
-    }
+    if (seen.has_skipped_polls && would_change_row(seen)) seen = simulate();
     result_.has_cut_runs |= !seen.is_complete;
     const auto witness = std::make_shared<const Witness>(
         Witness{std::move(scenario).value_or(model::Scenario()), seed, std::move(seen)});
@@ -154,17 +173,20 @@ class RowMeter {
     return !result_.witnesses[Column::blocked] || seen.has_harm() || !seen.is_complete ||
            (has_ordered_tokens_ && !seen.has_ordered_tokens) ||
            std::ranges::any_of(seen.bugs, is_new) ||
-           Duration(seen.measured.blocked) > rounded_up(figures_.blocked, ttl_);
+           seen.blocked > rounded_up(figures_.blocked, ttl_);
   }
 
-  WitnessPtr run(Experiment experiment) {
+  WitnessPtr run(const Experiment& origin) {
+    Experiment experiment = origin;
+
     // Jitter moves a threshold by a few trips. A figure is therefore tried with a fault that is
     // larger by that much. A requirement is not, because to miss it needs harm at its own size.
     const Duration size = experiment.size;
     if (size > Duration() && size != required_ && size != result_.largest) {
       experiment.size += stage_.lead;
     }
-    const bool has_slow_tcp = experiment.form->drops_packets && experiment.seed <= kSeedsOfSlowTcp;
+    const bool has_slow_tcp =
+        experiment.variant->drops_packets && experiment.seed <= kSeedsOfSlowTcp;
     if (has_slow_tcp && !experiment.heals && size != result_.largest) {
       // The seed selects which packet TCP repeats latest: the first that is lost, which leaves up
       // to a lead after the onset, or that of a retry.
@@ -175,23 +197,45 @@ class RowMeter {
       experiment.seed = seed_of_slowest_tcp(outage);
     }
     if (row_ == Row::long_work) experiment.job = std::exchange(experiment.size, {});
-    return run(stage_.scenario_of(experiment), experiment.seed, size);
+    return run(stage_.scenario_of(experiment), experiment.seed, size, &origin);
+  }
+
+  // Repeats a run whose callers gave up while the lock was blocked at the time `at`. They now wait
+  // for minutes, first without a repair and then with one. Returns kForEver, kUntilRepaired, or 0
+  // if the lock recovers by itself. The longer run has then recorded how long that takes.
+  Duration confirm_block(Experiment experiment, Duration at) {
+    if (experiment.patience > Duration()) {
+      const bool awaits_repair = experiment.variant->needs_repair && !experiment.repair_after;
+      return awaits_repair ? kUntilRepaired : kForEver;
+    }
+    if (figures_.blocked == kForEver) return kForEver;
+    if (experiment.rivals.empty()) experiment.rivals = {{std::chrono::ceil<Ms>(at), ttl_}};
+    experiment.patience = stage_.longest_recovery;
+
+    // Once a repair is known to be needed, it only remains to see whether it always helps.
+    if (!experiment.variant->needs_repair || figures_.blocked < kUntilRepaired) {
+      if (run(experiment)->seen.has_recovered()) return {};
+      if (!experiment.variant->needs_repair) return kForEver;
+    }
+    experiment.repair_after = experiment.variant->promotes_after + stage_.takeover + ttl_;
+    return run(experiment)->seen.has_recovered() ? kUntilRepaired : kForEver;
   }
 
   void record(const WitnessPtr& witness, Duration size) {
     const Observation& seen = witness->seen;
     for (const check::Finding& bug : seen.bugs) result_.bugs.try_emplace(bug.key(), witness);
     has_ordered_tokens_ &= seen.has_ordered_tokens;
-    const bool did_work = seen.had_effect && (seen.promotion || !needs_promotion(row_));
+    result_.has_promotion |= seen.promotion.has_value();
+    if (has_completed(seen, size)) completed_sizes_.insert(size);
     is_close_ |= seen.promotion && std::ranges::any_of(seen.holds_of_a, [&](const auto& hold) {
                    return std::chrono::abs(hold.end - *seen.promotion) < kSpreadOfElections;
                  });
-    is_tested_ |= seen.has_harm() || (did_work && seen.is_complete);
+    is_tested_ |= seen.has_harm() || (seen.had_effect && seen.is_complete);
     if (seen.has_skipped_polls) return;
 
     ByColumn<WitnessPtr>& witnesses = result_.witnesses;
-    if (!witnesses[Column::blocked] || Duration(seen.measured.blocked) > figures_.blocked) {
-      figures_.blocked = Duration(seen.measured.blocked);
+    if (!witnesses[Column::blocked] || seen.blocked > figures_.blocked) {
+      figures_.blocked = seen.blocked;
       witnesses[Column::blocked] = witness;
       if (figures_.has_one_holder) witnesses.values.fill(witness);
     }
@@ -204,6 +248,32 @@ class RowMeter {
       witnesses[Column::holders] = witness;
       harmful_size_ = size;
     }
+  }
+
+  // A long job counts only if it has not been stopped, as after the loss of its lease.
+  bool has_completed(const Observation& seen, Duration size) const {
+    const auto is_whole = [size](const CriticalSection& one) {
+      return one.end - one.begin >= size;
+    };
+    return seen.is_complete &&
+           (row_ != Row::long_work || std::ranges::any_of(seen.holds_of_a, is_whole));
+  }
+
+  void limit_to_completed_sizes() {
+    const Duration completed = *std::prev(completed_sizes_.upper_bound(figures_.tolerance));
+    figures_.is_bounded = figures_.has_one_holder && completed < figures_.tolerance;
+    figures_.tolerance = completed;
+    if (figures_.is_bounded && completed == Duration()) is_tested_ = false;
+  }
+
+  // If the longest job is stopped, attacks one that ends just before that.
+  void try_longest_finished_job(const FaultVariant& no_fault) {
+    if (!figures_.has_one_holder || completed_sizes_.contains(result_.largest)) return;
+    const Experiment experiment{.variant = &no_fault, .size = result_.largest};
+    const std::vector<CriticalSection> holds = run(experiment)->seen.holds_of_a;
+    if (holds.empty()) return;
+    const Duration length = holds.front().end - holds.front().begin - 3 * stage_.lead;
+    if (length >= Ms(1)) try_size(experiment, rounded_down(length));
   }
 
   Data data() const {
@@ -221,9 +291,9 @@ class RowMeter {
   bool lacks_damage() const { return data() == Data::fenced || data() == Data::at_risk; }
 
   // Runs a job of this length alone, and notes if it does not finish.
-  void try_whole_job(const FaultForm& no_fault, Duration length) {
+  void try_whole_job(const FaultVariant& no_fault, Duration length) {
     const WitnessPtr alone =
-        run(stage_.scenario_of({.form = &no_fault, .job = length}), plan::kTrialSeed, {});
+        run(stage_.scenario_of({.variant = &no_fault, .job = length}), plan::kTrialSeed, {});
     const auto is_whole = [&](const CriticalSection& hold) {
       return hold.end - hold.begin >= length && (hold.has_written || !stage_.parts.resource);
     };
@@ -239,7 +309,8 @@ class RowMeter {
   WitnessPtr attack(const Experiment& experiment, const Observation* original = nullptr) {
     WitnessPtr first = run(experiment);
     if (first->seen.has_harm()) {
-      if (experiment.size == result_.largest) try_earlier_write(experiment, first->seen);
+      if (experiment.size == result_.largest || experiment.variant->ignores_size)
+        try_earlier_write(experiment, first->seen);
       return first;
     }
     if (experiment.rivals.size() == 2) return nullptr;
@@ -264,7 +335,23 @@ class RowMeter {
       contested.rivals.push_back(rival);
       if (WitnessPtr harm = attack(contested, &first->seen)) return harm;
     }
-    return experiment.rivals.empty() ? attack_bare_majority(experiment, first->seen) : nullptr;
+    if (!experiment.rivals.empty()) return nullptr;
+    if (WitnessPtr harm = attack_last_moment_write(experiment, first->seen)) return harm;
+    return attack_bare_majority(experiment, first->seen);
+  }
+
+  // A holder that stops on a loss never sends its write. With a shorter job, it sends that just
+  // before the loss, and then cannot call it back.
+  WitnessPtr attack_last_moment_write(Experiment experiment, const Observation& alone) {
+    if (!experiment.variant->delays_writes || experiment.heals || experiment.onset.job ||
+        alone.holds_of_a.empty()) {
+      return nullptr;
+    }
+    const CriticalSection& hold = alone.holds_of_a.back();
+    const Duration shorter = std::chrono::floor<Ms>(hold.end - hold.work_begin) - stage_.lead;
+    if (hold.has_written || shorter <= Duration() || shorter >= experiment.job) return nullptr;
+    experiment.onset.job = experiment.job = shorter;
+    return attack(experiment);
   }
 
   // A holder with a bare majority loses the lock when its oldest key expires. Whether a rival takes
@@ -299,6 +386,14 @@ class RowMeter {
     const WitnessPtr harm = attack(experiment);
     if (!harm || size > figures_.tolerance) return;
 
+    // How soon an election ends is luck, so only a time in which none can begin is safe.
+    const Duration detection = plan::detection_time(stage_.subject.scenario);
+    if (may_start_failover(experiment) && harm->seen.promotion && size > detection) {
+      const bool is_required = required_ > detection && required_ < size;
+      figures_.tolerance = is_required ? *required_ : detection;
+      return try_size(experiment, figures_.tolerance);
+    }
+
     // The overlap usually shrinks with the fault, which predicts the threshold. A threshold that is
     // close to that of an earlier onset is common too.
     const Duration predicted =
@@ -328,7 +423,7 @@ class RowMeter {
   std::vector<Duration> sizes_just_unnoticed(const Experiment& experiment) const {
     std::vector<Duration> limits;
     const Phase phase = experiment.onset.phase;
-    const bool has_late_reply = experiment.form->delays_replies && phase != kBeforeRelease;
+    const bool has_late_reply = experiment.variant->delays_replies && phase != kBeforeRelease;
     // A lock may keep a few percent of its TTL for clock drift.
     const Duration lease = ttl_ - std::min(job_ / 2, ttl_ / 20);
     if (has_late_reply || phase == kInAcquire) limits.push_back(lease);
@@ -336,24 +431,52 @@ class RowMeter {
     // One limit may have to cover two round trips, and TCP can double an outage.
     if (has_late_reply) limits.push_back(limits.back() / 2);
 
+    // While the masters are silent, no rival gets the lock either. They must return during the job.
+    if (experiment.variant->stops_masters) {
+      limits.push_back(ttl_ + ttl_ / 10);
+      limits.push_back(experiment.job - experiment.onset.when.after - 2 * stage_.lead);
+    }
     for (Duration& limit : limits) limit = rounded_down(limit - 2 * stage_.lead);
+
+    // A reply that just misses its timeout still arrives on the connection of the next attempt.
+    if (row_ == Row::network_delay && phase == kInAcquire && stage_.timeout) {
+      limits.push_back(rounded_down(*stage_.timeout * 3 / 2));
+    }
+
+    // A master that stays away for longer is replaced before anyone can use it again.
+    if (may_start_failover(experiment)) {
+      for (const Ms late : kDuringElection) {
+        limits.push_back(rounded_down(plan::detection_time(stage_.subject.scenario) + late));
+      }
+    }
     return limits;
   }
 
-  // Returns the longest sleep between two jobs after which A still gets the lock, although a fault
-  // began after the first. Its second job then reaches furthest into the new master's time.
+  bool may_start_failover(const Experiment& experiment) const {
+    return experiment.variant->stops_masters && stage_.incidents.is_automatic &&
+           !stage_.incidents.replicas.empty();
+  }
+
+  // Returns the longest sleep between two jobs after which the old master still grants A the lock,
+  // although a fault began after the first. Its second job then reaches furthest into the new
+  // master's time.
   Duration latest_grant(Experiment experiment) {
     const auto is_granted = [&](Duration idle) {
       experiment.idle = idle;
-      return run(experiment)->seen.holds_of_a.size() > 1;
+      const WitnessPtr alone = run(experiment);
+      return alone->seen.holds_of_a.size() > 1 && !alone->seen.holds_of_a[1].is_from_new_master;
     };
     experiment.job = std::min<Duration>(job_, stage_.short_job);
     experiment.later_jobs = 0;
 
-    Duration granted = stage_.lead, refused = stage_.takeover + stage_.lead;
+    const FaultVariant& variant = *experiment.variant;
+    const Duration resolution =
+        std::max<Duration>(stage_.lead, variant.is_planned ? Duration() : job_ / 50);
+    Duration granted = stage_.lead;
+    Duration refused = stage_.takeover + variant.old_master_lingers + stage_.lead;
     if (is_granted(refused)) return refused;
     if (!is_granted(granted)) return granted;
-    while (refused - granted > std::max<Duration>(stage_.lead, job_ / 50)) {
+    while (refused - granted > resolution) {
       const Duration middle = std::chrono::floor<Ms>((granted + refused) / 2);
       (is_granted(middle) ? granted : refused) = middle;
     }
@@ -374,7 +497,11 @@ class RowMeter {
     for (; experiment.seed <= seeds_for(experiment); ++experiment.seed) {
       if (!figures_.has_one_holder && figures_.tolerance == Duration() && !lacks_damage()) return;
       if (phase == kBetweenJobs) {
-        experiment.idle = needs_promotion(row_) ? latest_grant(experiment) : stage_.lead;
+        experiment.idle = info(row_).needs_promotion ? latest_grant(experiment) : stage_.lead;
+      }
+      if (experiment.variant->ignores_size) {
+        try_size(experiment, {});
+        continue;
       }
 
       if (figures_.has_one_holder || lacks_damage()) try_size(experiment, result_.largest);
@@ -390,7 +517,7 @@ class RowMeter {
   // A client's timeout and its retries race with those of TCP, so the slowest TCP is not always the
   // worst. Confirms the tolerance with seeds that were not chosen for their timers.
   void try_ordinary_tcp(Experiment experiment) {
-    const bool races = experiment.form->drops_packets && stage_.timeout &&
+    const bool races = experiment.variant->drops_packets && stage_.timeout &&
                        (experiment.onset.phase & (kInAcquire | kBeforeRenewal)) != 0;
     if (!races || figures_.has_one_holder) return;
     for (std::uint64_t i = 1; i <= kSeedsOfRace && figures_.tolerance > Duration(); ++i) {
@@ -401,15 +528,19 @@ class RowMeter {
 
   std::uint64_t seeds_for(const Experiment& experiment) const {
     const Phase phase = experiment.onset.phase;
-    const bool loses_renewal = experiment.form->drops_packets && phase == kBeforeRenewal;
+    const bool loses_renewal =
+        experiment.variant->drops_packets && (phase & (kBeforeRenewal | kWriteAtRenewal)) != 0;
     if (loses_renewal && stage_.timeout) return kSeedsOfSlowTcp;
     const bool resets_several =
         (row_ == Row::restart || row_ == Row::power_loss) && stage_.parts.masters.size() > 1;
-    if (resets_several && phase == kBeforeRelease && figures_.blocked < ttl_) return kSeedsOfResets;
+    if (resets_several && experiment.variant->ignores_size && phase == kBeforeRelease &&
+        figures_.blocked < ttl_)
+      return kSeedsOfResets;
     if (phase == kAfterRace || phase == kDuringFsync) return kSeedsOfRace;
     // A client that resumes may handle its open connection or its timeout first.
     if (row_ == Row::pause && phase == kBeforeAcquire && stage_.timeout) return kSeedsOfRace;
-    const bool elects = needs_promotion(row_) && plan::failover_ms(stage_.subject.scenario) > 0;
+    if (may_start_failover(experiment)) return kSeedsOfElection;
+    const bool elects = info(row_).needs_promotion && stage_.incidents.is_automatic;
     if (!elects) return 1;
     const bool is_undecided = is_close_ && figures_.has_one_holder && !experiment.heals;
     return is_undecided ? kSeedsOfCloseElection : kSeedsOfElection;
@@ -419,7 +550,7 @@ class RowMeter {
 
   void find_blocked_time(Experiment experiment) {
     const Phase phase = experiment.onset.phase;
-    if (phase == kBetweenJobs && !info(row_).has_size) {
+    if (phase == kBetweenJobs && !has_size(experiment)) {
       try_lost_release(experiment);
       return try_lost_counter(experiment);
     }
@@ -429,20 +560,20 @@ class RowMeter {
     }
     if (row_ == Row::client_crash && phase == kGranted) try_crash_after_long_wait(experiment);
     if (row_ == Row::server_clock) try_rejected_writes(experiment);
-    if (needs_promotion(row_)) {
+    if (info(row_).needs_promotion) {
       if (phase == kBeforeAcquire && row_ == Row::failover) try_lost_counter(experiment);
       if (phase == kBeforeAcquire && row_ != Row::failover) try_forked_counter(experiment);
       experiment.rivals = {stage_.waiting_rival({})};
-      experiment.rivals.front().arrival += experiment.job + experiment.form->promotes_after;
+      experiment.rivals.front().arrival += experiment.job + experiment.variant->promotes_after;
       attack(experiment);
     }
 
     for (const Duration size : recovery_sizes(experiment)) {
       // A key that the fault leaves behind blocks for the rest of its TTL, which may not beat the
       // figure so far. But an acquire that is given up halfway can leave a key without a TTL.
-      const bool leaves_key = size > Duration() && phase != kWhileWaiting &&
-                              experiment.form->target == FaultForm::Target::holder;
-      const bool aborts_acquire = phase == kInAcquire && experiment.form->delays_replies &&
+      const bool leaves_key = size > Duration() && size != result_.largest &&
+                              phase != kWhileWaiting && row_ != Row::long_work;
+      const bool aborts_acquire = phase == kInAcquire && experiment.variant->delays_replies &&
                                   size > stage_.timeout && size / 2 < stage_.timeout;
       const bool is_set_late = (phase & (kBeforeAcquire | kBetweenJobs)) != 0;
       const Duration rest = is_set_late ? ttl_ : ttl_ - size;
@@ -465,18 +596,19 @@ class RowMeter {
   // Returns a size that just outlasts a short job, and larger ones that outlast the client's
   // timeout and its retries.
   std::vector<Duration> recovery_sizes(const Experiment& experiment) const {
-    if (!info(row_).has_size) return {Duration()};
+    if (!has_size(experiment)) return {Duration()};
+    if (row_ == Row::long_work) return {job_};
+    if (row_ == Row::server_clock) return {result_.largest};
     std::vector<Duration> sizes{stage_.short_job};
-    if (experiment.form->target == FaultForm::Target::servers) {
-      return {row_ == Row::long_work ? job_ : result_.largest};
-    }
 
     if (experiment.onset.phase == kWhileWaiting) return {stage_.short_job, ttl_};
     const Duration first = stage_.timeout.value_or(ttl_ / 4) + stage_.lead;
     for (Duration size = std::chrono::ceil<Ms>(first); size < ttl_; size *= 2) {
       sizes.push_back(size);
-      if (row_ != Row::outage) break;
+      if (row_ != Row::outage && row_ != Row::partition) break;
     }
+    // A client that backs off is slowest to return after a long time.
+    if (experiment.variant->stops_masters) sizes.push_back(result_.largest);
     return sizes;
   }
 
@@ -489,7 +621,7 @@ class RowMeter {
     experiment.rivals.assign(2, stage_.waiting_rival(experiment.job));
     experiment.rivals.back().arrival += stage_.lead;
     for (; experiment.seed <= kSeedsOfRace; ++experiment.seed) {
-      if (Duration(run(experiment)->seen.measured.blocked) > ttl_ / 2) return;
+      if (run(experiment)->seen.blocked > ttl_ / 2) return;
     }
   }
 
@@ -524,10 +656,10 @@ class RowMeter {
     if (experiment.onset.phase == kBetweenJobs) {
       experiment.onset = after_jobs(stage_, experiment.earlier_jobs);
     }
-    experiment.idle = stage_.lead + experiment.form->promotes_after;
+    experiment.idle = stage_.lead + experiment.variant->promotes_after;
     if (run(experiment)->seen.has_ordered_tokens) {
       // Attempts that fail while the servers recover may have raised the counter again.
-      experiment.idle += kResync;
+      experiment.idle += plan::kResync;
       if (experiment.earlier_jobs == 1 || run(experiment)->seen.has_ordered_tokens) return;
     }
 
@@ -550,6 +682,10 @@ class RowMeter {
     run(experiment);
   }
 
+  bool has_size(const Experiment& experiment) const {
+    return info(row_).has_size && !experiment.variant->ignores_size;
+  }
+
   bool checks_tokens() const {
     return stage_.parts.resource != nullptr && stage_.parts.resource->fencing;
   }
@@ -561,38 +697,90 @@ class RowMeter {
 
   RowMeasurement result_;
   Figures figures_;
+  std::set<Duration> completed_sizes_{Duration()};
   Duration harmful_size_{};    // The smallest so far, once a run had harm.
   bool is_close_ = false;      // In the current find_overlap(), a hold has ended near a promotion.
   bool is_bisecting_ = false;  // A run without harm decides a figure, so no waiter may sleep.
   bool is_tested_ = false, has_ordered_tokens_ = true;
 };
 
+// Returns true if `first` is the better example of a row's harm in this column.
+bool is_worse(Column column, const RowMeasurement& first, const RowMeasurement& second) {
+  if (column == Column::blocked) {
+    return first.witnesses[column]->seen.blocked > second.witnesses[column]->seen.blocked;
+  }
+  const Figures &one = first.figures.value(), &other = second.figures.value();
+  if (column == Column::data && one.data != other.data) return one.data > other.data;
+  return std::tuple(one.limit(), one.has_one_holder, other.data) <
+         std::tuple(other.limit(), other.has_one_holder, one.data);
+}
+
+RowMeasurement row_of(Row row, const std::vector<RowMeasurement>& forms, Duration ttl) {
+  RowMeasurement all{.largest = forms.front().largest,
+                     .unfinished_job = forms.front().unfinished_job,
+                     .has_cut_job = forms.front().has_cut_job};
+  std::vector<const RowMeasurement*> tested;
+  for (const RowMeasurement& form : forms) {
+    all.bugs.insert(form.bugs.begin(), form.bugs.end());
+    all.has_cut_runs |= form.has_cut_runs;
+    all.has_promotion |= form.has_promotion;
+    if (!form.figures) continue;
+    all.figures = all.figures ? worst_of(*all.figures, *form.figures) : *form.figures;
+    tested.push_back(&form);
+  }
+  const bool lacks_promotion = info(row).needs_promotion && !all.has_promotion;
+  if (!all.figures || (lacks_promotion && all.figures->has_one_holder)) {
+    all.figures.reset();
+    return all;
+  }
+
+  const Figures& figures = *all.figures;
+  const ByColumn<bool> has_harm{
+      {figures.limit() != kForEver, !figures.has_one_holder,
+       figures.blocked.count() > check::negligible_blocked_time(ttl.count())}};
+  for (const Column column : kColumns) {
+    const RowMeasurement* const worst = std::ranges::min(
+        tested, [column](auto* one, auto* other) { return is_worse(column, *one, *other); });
+    all.witnesses[column] = worst->witnesses[column];
+    if (has_harm[column]) all.form[column] = worst->form[column];
+  }
+  return all;
+}
+
 }  // namespace
 
 Meter::Meter(const plan::Subject& subject, Duration job)
     : stage_(subject),
       job_(job),
-      without_fault_(
-          RowMeter(stage_, job, Row::no_fault, {}).measure(forms_of(Row::no_fault, stage_))) {}
+      without_fault_(FormMeter(stage_, job, Row::no_fault, {})
+                         .measure(forms_of(Row::no_fault, stage_).front())) {}
 
-std::optional<RowMeasurement> Meter::measure(Row row, std::optional<Duration> required,
-                                             const plan::FaultFilter& filter) const {
-  if (row == Row::no_fault) return without_fault_;
-  std::vector<FaultForm> forms = forms_of(row, stage_);
-  const std::size_t removed = std::erase_if(forms, [&](const FaultForm& form) {
-    return !filter.allows_all(stage_.faults_of({.form = &form, .rivals = {Rival()}}));
-  });
+std::optional<MeasuredForms> Meter::measure(Row row, std::optional<Duration> required,
+                                            const plan::FaultFilter& filter) const {
+  if (row == Row::no_fault) return MeasuredForms{without_fault_, {without_fault_}};
+  const bool has_harm = without_fault_.figures && !without_fault_.figures->has_one_holder;
+
+  std::vector<RowMeasurement> forms;
+  bool is_filtered = false;
+  for (FaultForm& form : forms_of(row, stage_)) {
+    const std::size_t removed = std::erase_if(form.variants, [&](const FaultVariant& variant) {
+      const Duration size = variant.ignores_size ? Duration() : Ms(1);
+      return !filter.allows_all(
+          stage_.faults_of({.variant = &variant, .size = size, .rivals = {Rival()}}));
+    });
+    is_filtered |= removed > 0;
+    if (form.variants.empty()) continue;
+
+    // If the job is too long for the lock, the row `long work` says which length is not.
+    FormMeter meter(stage_, job_, row, required);
+    if (has_harm && info(row).has_fault)
+      meter.start_with_harm(without_fault_.witnesses[Column::data]);
+    forms.emplace_back(std::move(meter).measure(form)).is_filtered = removed > 0;
+  }
   if (forms.empty()) return std::nullopt;
 
-  // If the job is too long for the lock, the row `long work` says which length is not.
-  RowMeter meter(stage_, job_, row, required);
-  const bool has_harm = without_fault_.figures && !without_fault_.figures->has_one_holder;
-  if (has_harm && row != Row::long_work) {
-    meter.start_with_harm(without_fault_.witnesses[Column::data]);
-  }
-
-  RowMeasurement measured = std::move(meter).measure(forms);
-  measured.is_filtered = removed > 0;
+  MeasuredForms measured{row_of(row, forms, stage_.parts.ttl), std::move(forms)};
+  measured.worst.is_filtered = is_filtered;
   return measured;
 }
 

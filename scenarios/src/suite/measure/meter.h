@@ -1,5 +1,5 @@
-// Measures one row of the table, with the user's job. Each form of the row's fault begins at each
-// of its onsets, in two kinds of run:
+// Measures one row of the table, with the user's job. Each variant of each of its forms begins at
+// each of its onsets, in two kinds of run:
 //
 // - To find two holders, A does the longest job, and tries another at once. The run is then
 //   repeated with a rival at each dangerous instant (see observation.h), so the result does not
@@ -7,7 +7,7 @@
 // - To find the blocked time, A does a short job, which leaves the most of its TTL, and a rival
 //   waits.
 //
-// Every run counts for every cell of its row. Two holders without a fault count for every fault.
+// Every run counts for every cell of its form. Two holders without a fault count for every fault.
 #pragma once
 
 #include <cstdint>
@@ -30,6 +30,7 @@ struct Witness {
 };
 using WitnessPtr = std::shared_ptr<const Witness>;
 
+// The result of a row, or of one of its forms.
 struct RowMeasurement {
   // Empty if the row was not tested, because its fault did not do its work in any run.
   std::optional<Figures> figures = {};
@@ -41,6 +42,14 @@ struct RowMeasurement {
   bool has_cut_job = false;                     // The job alone was too long to simulate.
   bool is_filtered = false;                     // The filter has removed some of its runs.
   bool has_cut_runs = false;                    // Some runs were too long to simulate.
+  bool has_promotion = false;                   // Some run has promoted a replica.
+  // The name of the form behind each figure. In a row, it is empty if the figure shows no harm.
+  ByColumn<std::string> form = {};
+};
+
+struct MeasuredForms {
+  RowMeasurement worst;  // Each cell of the row is that of its worst form.
+  std::vector<RowMeasurement> forms;
 };
 
 // Measures the rows of one lock. Thread-safe. All functions throw like SimRun::run().
@@ -51,8 +60,8 @@ class Meter {
 
   // Returns nullopt if the row does not apply to the lock, or if the filter removes all its faults.
   // `required` is a size that must be tried exactly.
-  std::optional<RowMeasurement> measure(Row row, std::optional<Duration> required,
-                                        const plan::FaultFilter& filter) const;
+  std::optional<MeasuredForms> measure(Row row, std::optional<Duration> required,
+                                       const plan::FaultFilter& filter) const;
 
   const model::Scenario& lock_file() const { return stage_.subject.scenario; }
 

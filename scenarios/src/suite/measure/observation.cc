@@ -63,7 +63,7 @@ void add_rivals_at_losses(const Stage& stage, const Record& record, const Grant&
 std::optional<Nanos> first_late_command(const Record& record, Duration size) {
   if (record.faults.empty()) return std::nullopt;
   const Event& fired = record.event(record.faults.front());
-  const bool hits_client = fired.actor != 0;
+  const bool hits_client = fired.actor != 0 || record.is_split(fired.fault_number());
   const Nanos over = fired.at + (hits_client ? size.count() : 0);
   if (!record.history.setup.evidence.server_keys) return over;
 
@@ -92,6 +92,19 @@ std::optional<Rival> rival_for_minority(const Stage& stage, const Record& record
   return Rival{arrival, std::chrono::ceil<Ms>(votes.back() - arrival), kMostAttempts};
 }
 
+// Returns false for a lock on several masters, or if its keys are not known.
+bool is_from_new_master(const Record& record, const Grant& grant) {
+  if (grant.setup->nodes.size() > 1) return false;
+  std::set<history::NodeId> promoted;
+  for (const Event& event : std::span(record.history.events).first(grant.returned.event)) {
+    if (event.is(Kind::node_promoted)) promoted.insert(event.node);
+    const bool sets_its_key =
+        event.is(Kind::key_set) && event.actor == grant.actor && event.at >= grant.sent.at;
+    if (sets_its_key && promoted.contains(event.node)) return true;
+  }
+  return false;
+}
+
 void add_rivals(const Stage& stage, const Record& record, Duration size, Observation& seen) {
   // A first attempt may only discover a broken connection, and a second the new master.
   constexpr int kAttempts = 3;
@@ -107,9 +120,24 @@ void add_rivals(const Stage& stage, const Record& record, Duration size, Observa
     if (holder.section.end <= fault) continue;
     add_rivals_at_losses(stage, record, holder, seen.rivals_at_losses);
     add_before(holder.section.end);
+
+    // A master that has been replaced can still grant the lock, and then no key needs to be lost.
+    const bool follows_promotion =
+        seen.promotion && *seen.promotion < Duration(holder.section.begin);
+    if (follows_promotion && !is_from_new_master(record, holder)) {
+      add_distinct(stage, {Duration(holder.section.begin), Duration(holder.section.length())},
+                   seen.rivals_at_losses);
+    }
     if (!seen.rival_for_minority) {
       seen.rival_for_minority = rival_for_minority(stage, record, holder);
     }
+  }
+
+  // An access that is still under way when its sender leaves can meet the next holder.
+  for (const check::EventIndex index : record.accesses) {
+    const Event& access = record.event(index);
+    const Grant* const sender = record.grant(access.grant);
+    if (sender != nullptr && access.at > sender->section.end) add_before(access.at);
   }
   if (const auto late = first_late_command(record, size)) add_before(*late);
 }
@@ -122,8 +150,15 @@ std::vector<CriticalSection> holds_of(const Record& record, const std::string& c
     const auto is_its_write = [&](check::EventIndex access) {
       return record.event(access).grant == grant.id && record.event(access).is_accepted_write();
     };
+    const auto read =
+        std::find_if(record.history.events.begin() + grant.returned.event,
+                     record.history.events.end(), [&](const Event& event) {
+                       return event.is(Kind::access_returned) && event.grant == grant.id;
+                     });
+    const Nanos work_begin = read == record.history.events.end() ? grant.section.begin : read->at;
     holds.push_back({Duration(grant.section.begin), Duration(grant.section.end),
-                     std::ranges::any_of(record.accesses, is_its_write)});
+                     std::ranges::any_of(record.accesses, is_its_write), Duration(work_begin),
+                     is_from_new_master(record, grant)});
   }
   return holds;
 }
@@ -141,6 +176,7 @@ Observation observe(const Stage& stage, const model::Scenario& scenario, std::ui
 
   Observation seen{
       .measured = result.measured,
+      .blocked = Duration(result.measured.blocked),
       .bugs = engine::classify(scenario, record.history, result),
       .is_complete = !record.out_of_budget,
       .has_skipped_polls = run.has_skipped_polls(),

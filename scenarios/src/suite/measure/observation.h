@@ -8,17 +8,21 @@
 #include "reports/check/finding.h"
 #include "reports/check/measurement.h"
 #include "scenarios/src/suite/measure/experiment.h"
+#include "scenarios/src/suite/measure/rows.h"
 
 namespace holdfast::suite {
 
 // A critical section.
 struct CriticalSection {
   Duration begin{}, end{};
-  bool has_written = false;  // The resource has accepted its write.
+  bool has_written = false;         // The resource has accepted its write.
+  Duration work_begin{};            // When its read of the resource returned, or else `begin`.
+  bool is_from_new_master = false;  // A promoted replica has set its key.
 };
 
 struct Observation {
   check::Measurement measured = {};
+  Duration blocked{};  // That of `measured`, unless longer runs of the meter have corrected it.
   std::vector<check::Finding> bugs = {};
   bool is_complete = false;  // False if the run exceeded the event budget, as in a busy loop.
   bool has_skipped_polls = false;
@@ -39,6 +43,7 @@ struct Observation {
   // at which the holder had a majority. Its failed attempts can cost the holder its youngest keys.
   std::optional<Rival> rival_for_minority = {};
 
+  bool has_recovered() const { return is_complete && blocked < kUntilRepaired; }
   bool has_harm() const {
     return measured.two_holders || measured.data == check::DataState::damaged;
   }

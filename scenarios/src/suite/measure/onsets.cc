@@ -44,8 +44,8 @@ std::optional<Phase> phase_of(const plan::Site& site) {
 }  // namespace
 
 std::vector<Onset> find_onsets(const Stage& stage, Duration job, const std::vector<Rival>& rivals) {
-  const FaultForm no_fault;
-  const auto scenario = stage.scenario_of({.form = &no_fault, .job = job, .rivals = rivals});
+  const FaultVariant no_fault;
+  const auto scenario = stage.scenario_of({.variant = &no_fault, .job = job, .rivals = rivals});
 
   std::vector<Onset> onsets;
   for (const Duration sent :
@@ -53,6 +53,8 @@ std::vector<Onset> find_onsets(const Stage& stage, Duration job, const std::vect
     // The renewal may begin with other commands, such as a script that the server does not know.
     const Ms before = std::chrono::floor<Ms>(sent) - stage.round_trip;
     onsets.push_back({kBeforeRenewal, at_hit("A", Failpoint::acquired, 1, before)});
+    const model::Trigger when = onsets.back().when;
+    onsets.push_back({.phase = kWriteAtRenewal, .when = when, .job = before + stage.round_trip});
   }
 
   onsets.push_back({kGranted, at_hit("A", Failpoint::acquired, 1)});

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 
@@ -20,6 +21,7 @@ enum class Row : std::uint8_t {
   long_work,
   pause,
   network_delay,
+  partition,
   outage,
   server_clock,
   client_clock,
@@ -32,8 +34,8 @@ enum class Row : std::uint8_t {
   eviction,
   failover,
   split_brain,
-  stale_replica,
-  name_moves,
+  slot_migration,
+  count,  // No row, but the number of rows.
 };
 
 struct RowInfo {
@@ -41,29 +43,56 @@ struct RowInfo {
   // Lock files and baselines use this name. It has the words of the design limit or the fault.
   std::string_view name;
   std::string_view meaning;
-  bool has_size = false;
+  bool has_size = false;        // Its size is a time.
+  bool counts_servers = false;  // Its size is a number of servers.
+  bool has_fault = true;
+  bool needs_promotion = false;  // It has been tested only if some run promoted a replica.
 };
 
 inline constexpr auto kRows = std::to_array<RowInfo>({
-    {Row::no_fault, "no fault", "Callers take turns, and nothing goes wrong."},
-    {Row::long_work, "long work", "A job takes longer than it should.", true},
-    {Row::pause, "pause", "A client stops, as in a garbage collection.", true},
-    {Row::network_delay, "network delay", "Each round trip of a client takes longer.", true},
-    {Row::outage, "outage", "A partition or errors keep a client from the masters.", true},
-    {Row::server_clock, "server clock", "The clocks of the masters get ahead.", true},
-    {Row::client_clock, "client clock", "The clock of a client stops or jumps.", true},
+    {.id = Row::no_fault,
+     .name = "no fault",
+     .meaning = "Callers take turns, and nothing goes wrong.",
+     .has_fault = false},
+    {.id = Row::long_work,
+     .name = "long work",
+     .meaning = "A job takes longer than it should.",
+     .has_size = true,
+     .has_fault = false},
+    {Row::pause, "pause", "A client stops, as in a garbage collection, or its clock does.", true},
+    {Row::network_delay, "network delay",
+     "Each round trip of a client to Redis and to the resource takes longer.", true},
+    {Row::partition, "partition", "A client is cut off from Redis and from the resource.", true},
+    {Row::outage, "outage", "Redis is unreachable, hangs or rejects writes. The resource works.",
+     true},
+    {Row::server_clock, "server clock", "The clocks of the masters jump.", true},
+    {Row::client_clock, "client clock", "The wall clock of a client jumps.", true},
     {Row::client_crash, "client crash", "A holder or a waiter dies."},
     {Row::cancel, "cancel", "A request is cancelled while it waits for the lock or holds it."},
     {Row::dropped_reply, "dropped reply", "A connection is reset before a command's reply."},
-    {Row::minority_outage, "minority outage", "A minority of the masters fails for good."},
-    {Row::restart, "restart", "The masters restart, and load what they have written to disk."},
-    {Row::power_loss, "power loss", "The masters restart, and lose what they had not fsynced."},
+    {.id = Row::minority_outage,
+     .name = "minority outage",
+     .meaning = "A minority of the masters fails.",
+     .counts_servers = true},
+    {Row::restart, "restart",
+     "The masters are down for some time, and then load what they have written to disk.", true},
+    {Row::power_loss, "power loss",
+     "The masters are down for some time, and lose what they had not fsynced.", true},
     {Row::eviction, "eviction", "The masters evict a key of the lock, or are flushed."},
-    {Row::failover, "failover", "The master dies before any replica has its latest writes."},
-    {Row::split_brain, "split brain", "The network splits, and each side has a master."},
-    {Row::stale_replica, "stale replica", "One replica is up to date, but another is promoted."},
-    {Row::name_moves, "name moves", "The master's host name moves, and open connections stay."},
+    {.id = Row::failover,
+     .name = "failover",
+     .meaning = "A replica replaces the master, after a failure or as planned.",
+     .needs_promotion = true},
+    {.id = Row::split_brain,
+     .name = "split brain",
+     .meaning = "A replica is promoted while some clients can still write to the old master.",
+     .needs_promotion = true},
+    {Row::slot_migration, "slot migration", "The lock's slot moves to another master."},
 });
+static_assert(kRows.size() == static_cast<std::size_t>(Row::count) &&
+                  std::ranges::adjacent_find(kRows, std::greater_equal(), &RowInfo::id) ==
+                      kRows.end(),
+              "kRows needs one entry for each Row, in the same order");
 
 inline const RowInfo& info(Row row) { return kRows.at(static_cast<std::size_t>(row)); }
 
@@ -97,16 +126,37 @@ struct ByColumn {
 };
 
 inline constexpr Duration kForEver(check::kForEver);
+// The lock stayed blocked, but recovered once the servers had restarted and the network had healed.
+inline constexpr Duration kUntilRepaired = kForEver - Duration(1);
 
-// The cells of a row.
+// The cells of a row, or of one of its forms.
 struct Figures {
   // No run had two holders or, for a semaphore, more holders than permits.
   bool has_one_holder = true;
   // The size up to which no run had two holders, rounded down. With `has_one_holder`, that is the
-  // largest size that was tried. It is 0 in a row without a size.
+  // largest size that a run completed. It is 0 in a row without a size.
   Duration tolerance{};
   Data data = Data::not_tested;
-  Duration blocked{};  // The longest check::Measurement::blocked, rounded up. It may be kForEver.
+  Duration blocked{};  // The longest check::Measurement::blocked, rounded up. It may be
+                       // kUntilRepaired or kForEver.
+  // Larger sizes than `tolerance` were tried, but no run completed one. Only with `has_one_holder`.
+  bool is_bounded = false;
+  int servers = 0;  // For RowInfo::counts_servers: the most failed servers with one holder.
+
+  // Returns the size up to which the cell promises one holder, or kForEver if it says "yes".
+  Duration limit() const { return has_one_holder && !is_bounded ? kForEver : tolerance; }
 };
+
+// Returns the cells of a row that has these two forms. Forms with fewer servers must come first.
+inline Figures worst_of(const Figures& first, const Figures& second) {
+  Figures worst{.has_one_holder = first.has_one_holder && second.has_one_holder,
+                .tolerance = std::min(first.limit(), second.limit()),
+                .data = std::max(first.data, second.data),
+                .blocked = std::max(first.blocked, second.blocked)};
+  worst.is_bounded = worst.has_one_holder && worst.tolerance != kForEver;
+  if (worst.tolerance == kForEver) worst.tolerance = std::min(first.tolerance, second.tolerance);
+  worst.servers = worst.has_one_holder ? second.servers : first.servers;
+  return worst;
+}
 
 }  // namespace holdfast::suite

@@ -33,20 +33,14 @@ report::ScenarioResult finding_result(const ExplainedExample& example) {
   return result;
 }
 
-// Returns the details of a failing row, and what has changed, one per line.
+// Returns what has changed, and the details of a failing row, one per line.
 std::string failure_text(const TestResult& search, const TableRow& row) {
-  std::string text;
-  for (const Detail& one : failure_details(search, row)) {
-    text += fmt::format("{}: {}\n", one.label, one.text);
+  std::string text = changed_settings_text(*search.table);
+  for (const Detail& one : failure_details(*search.table, {&row})) {
+    text += fmt::format("{}{}{}{}", text.empty() ? "" : "\n", one.label,
+                        one.label.empty() ? "" : ": ", one.text);
   }
-  return text + changed_settings_text(*search.table);
-}
-
-// Returns the limit of a failing row and its figures, in one line.
-std::string failure_summary(const TestResult& search, const TableRow& row) {
-  const Detail limit = failure_details(search, row).front();
-  return fmt::format("{}: {}. Now: {}.", report::capitalized(limit.label), limit.text,
-                     figures_text(row.measured.figures));
+  return text;
 }
 
 // Adds each row of the search's table as the result of a scenario, or as a skipped one.
@@ -66,7 +60,7 @@ void add_rows(const TestResult& search, report::Report& all) {
     result.expectation_text = "no figure misses its limit";
     result.verdict_text = figures_text(row.measured.figures);
     if (result.met) continue;
-    result.not_met_reason = failure_summary(search, row);
+    result.not_met_reason = failure_summary(*search.table, row);
     result.verdict_text += "\n" + failure_text(search, row);
   }
 }
@@ -138,11 +132,11 @@ std::string render_test_markdown(const std::vector<TestResult>& results) {
     const std::string changed = changed_settings_text(*one.table);
     if (!changed.empty()) verdicts += "  - " + md(changed) + "\n";
     for (const std::string& note : table_notes(one)) verdicts += "  - " + md(note) + "\n";
-    for (const TableRow& row : one.table->rows) {
-      if (!one.fails(row)) continue;
-      details += fmt::format("### {} in {}\n\n", failure_heading(row), md(one.name));
-      for (const Detail& detail : failure_details(one, row)) {
-        details += fmt::format("- {}: {}\n", report::capitalized(detail.label), md(detail.text));
+    for (const Failure& failure : failures_of(one)) {
+      details += fmt::format("### {} in {}\n\n", failure_heading(*failure.row), md(one.name));
+      for (const auto& [label, text, is_command] : failure_details(*one.table, failure)) {
+        const std::string start = label.empty() ? " " : "- " + report::capitalized(label) + ":";
+        details += fmt::format("{} {}\n", start, md(text));
       }
       details += "\n";
     }
@@ -151,31 +145,49 @@ std::string render_test_markdown(const std::vector<TestResult>& results) {
 }
 
 Json seconds_json(Duration figure) {
-  return figure == kForEver ? Json() : Json(std::chrono::duration<double>(figure).count());
+  return figure >= kUntilRepaired ? Json() : Json(std::chrono::duration<double>(figure).count());
+}
+
+// Returns the keys that a row and a form have in common.
+Json cells_json(const TableRow& row) {
+  constexpr std::array kChanges{"none", "better", "new", "worse"};
+  Json entry = {{"tested", row.measured.figures.has_value()},
+                {"change", kChanges[static_cast<std::size_t>(row.change())]}};
+  if (const std::optional<Figures>& figures = row.measured.figures) {
+    const bool has_size = info(row.id).has_size;
+    entry["one_holder"] = figures->has_one_holder;
+    entry["tolerance"] = has_size ? seconds_json(figures->tolerance) : Json();
+    entry["largest"] = has_size ? seconds_json(row.measured.largest) : Json();
+    if (info(row.id).counts_servers) entry["servers"] = figures->servers;
+    entry["data"] = name(figures->data);
+    entry["blocked"] = seconds_json(figures->blocked);
+    entry["blocked_until_repaired"] = figures->blocked == kUntilRepaired;
+  }
+  return entry;
 }
 
 Json table_json(const Table& table) {
-  constexpr std::array kChanges{"none", "better", "new", "worse"};
   Json rows = Json::array();
   for (const TableRow& row : table.rows) {
     Json entry = {{"row", row.name()},
                   {"meaning", info(row.id).meaning},
-                  {"tested", row.measured.figures.has_value()},
                   {"partial", row.is_partial()},
                   {"bug", !row.measured.bugs.empty()},
-                  {"change", kChanges[static_cast<std::size_t>(row.change())]},
                   {"missed", row.misses_requirement()},
-                  {"fix", report::valid_utf8(row.fix)}};
-    if (const std::optional<Figures>& figures = row.measured.figures) {
-      const bool has_size = info(row.id).has_size;
-      entry["one_holder"] = figures->has_one_holder;
-      entry["tolerance"] = has_size ? seconds_json(figures->tolerance) : Json();
-      entry["largest"] = has_size ? seconds_json(row.measured.largest) : Json();
-      entry["data"] = name(figures->data);
-      entry["blocked"] = seconds_json(figures->blocked);
-      for (const Column column : kColumns) {
+                  {"fixes", Json::array()},
+                  {"forms", Json::object()}};
+    entry.update(cells_json(row));
+    for (const TableFix& fix : row.fixes) {
+      entry["fixes"].push_back(
+          {{"options", report::valid_utf8(fix.options)}, {"price", price_text(fix)}});
+    }
+    for (const TableRow& form : row.forms) {
+      if (!form.form_name().empty())
+        entry["forms"][report::valid_utf8(form.form_name())] = cells_json(form);
+    }
+    for (const Column column : kColumns) {
+      if (row.measured.figures)
         entry["evidence"].push_back(report::valid_utf8(row.evidence_of(column).file));
-      }
     }
     rows.push_back(std::move(entry));
   }
@@ -211,8 +223,8 @@ std::string render_annotations(const std::vector<TestResult>& results) {
       text += fmt::format("::error file={},line=1,title={}::{}\n", encoded(one.file, "%:,"),
                           encoded(title, "%:,"), encoded(message, "%"));
     };
-    for (const TableRow& row : one.table->rows) {
-      if (one.fails(row)) mark_file(failure_heading(row), failure_summary(one, row));
+    for (const Failure& failure : failures_of(one)) {
+      mark_file(failure_heading(*failure.row), failure_summary(*one.table, *failure.row));
     }
     if (one.lacks_limits()) mark_file("No baseline", table_notes(one).back());
   }
@@ -262,15 +274,24 @@ std::string render_findings_json(const std::vector<TestResult>& results) {
 
 void add_evidence_pages(const TestResult& search, std::map<std::string, std::string>& pages) {
   for (const TableRow& row : search.table->rows) {
-    for (const CellEvidence& evidence : row.evidence) {
+    for (const CellEvidence* const evidence : row.all_evidence()) {
+      // The fixes that were tested on the whole table replace the advice for one run.
+      report::ViolationRun run = evidence->run;
+      const auto is_missed = [&](Column column) { return row.misses(column); };
+      if (std::ranges::any_of(evidence->columns, is_missed)) {
+        if (run.explanation.blockage) run.explanation.blockage->remedy = remedy_text(row);
+        if (!run.labels.empty() && run.explanation.finding.is_limit())
+          run.labels.front().remedy = remedy_text(row);
+      }
+
       report::ScenarioResult shown;
       shown.name = search.name + ": " + row.name();
       shown.description = info(row.id).meaning;
-      shown.file = evidence.file;
+      shown.file = evidence->file;
       shown.world = history::World::sim;
       shown.met = true;
-      pages[page_name(search, evidence) + ".html"] =
-          report::render_html(shown, evidence.run, evidence.text);
+      pages[page_name(search, *evidence) + ".html"] =
+          report::render_html(shown, run, evidence->text);
     }
   }
 }

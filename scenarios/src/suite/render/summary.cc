@@ -278,15 +278,14 @@ std::string render_tables(const std::vector<TestResult>& results, std::size_t co
     const std::string of_file = results.size() > 1 ? " in " + one.file : "";
     text += render_live_results(*one.table, of_file, layout);
 
-    for (const TableRow& failing : one.table->rows) {
-      if (!one.fails(failing)) continue;
-      text += "\n" + report::escape_terminal(failure_heading(failing) + of_file) + "\n";
-      for (const Detail& detail : failure_details(one, failing)) {
+    for (const Failure& failure : failures_of(one)) {
+      text += "\n" + report::escape_terminal(failure_heading(*failure.row) + of_file) + "\n";
+      for (const Detail& detail : failure_details(*one.table, failure)) {
         text += (detail.is_command ? kVerbatim : layout).row(detail.label, detail.text);
       }
     }
 
-    std::string notes = layout.paragraph(changed_settings_text(*one.table));
+    std::string notes;
     for (const std::string& note : table_notes(one)) notes += layout.paragraph(note);
     if (!notes.empty()) {
       text += "\n" + (of_file.empty() ? "" : layout.paragraph(one.file + ":")) + notes;

@@ -4,9 +4,12 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
+#include <tuple>
 
 #include "reports/explain/harm.h"
 #include "reports/text/plain_text.h"
+#include "scenarios/src/replay/remedies.h"
 #include "scenarios/src/suite/render/table_text.h"
 
 namespace holdfast::suite {
@@ -17,13 +20,13 @@ std::string missed_text(const Table& table, const TableRow& row) {
   if (row.misses(Column::holders) && row.id == Row::no_fault) {
     parts.push_back("a job of " + seconds_text(table.job.length) + " finishes, with one holder");
   } else if (row.misses(Column::holders)) {
-    const std::optional<Duration> size = row.survives.value().size;
+    const std::string size = size_text(row.survives.value());
     const char* const wanted = row.id == Row::long_work ? "a finished job with one holder"
                                                         : "one holder or protected data";
-    parts.push_back(wanted + (size ? " up to " + seconds_text(*size) : ""));
+    parts.push_back(wanted + (size.empty() ? "" : " up to " + size));
   }
   if (row.misses(Column::blocked)) {
-    parts.push_back("lock blocked for at most " + seconds_text(table.max_blocked.value()));
+    parts.push_back("lock blocked for at most " + seconds_text(row.max_blocked.value()));
   }
   return fmt::to_string(fmt::join(parts, "; "));
 }
@@ -67,6 +70,9 @@ void add_comparison(const TestResult& search, std::vector<std::string>& notes) {
   } else if (!better.empty()) {
     notes.push_back("Better than the baseline: " + better + ".");
   }
+  if (!worse.empty() && table.differences->empty()) {
+    notes.emplace_back("No setting or version has changed since the baseline.");
+  }
   if (!added.empty()) notes.push_back("Not yet in the baseline: " + report::listed(added) + ".");
 
   if (search.misses_requirement()) return;  // --update would record nothing.
@@ -79,7 +85,177 @@ void add_comparison(const TestResult& search, std::vector<std::string>& notes) {
   }
 }
 
+// Returns the first column in which the row fails.
+Column failing_column(const TableRow& row) {
+  const auto misses = [&](Column column) { return row.misses(column); };
+  const auto regresses = [&](Column column) { return row.regresses(column); };
+  const auto* const found = row.misses_requirement() ? std::ranges::find_if(kColumns, misses)
+                                                     : std::ranges::find_if(kColumns, regresses);
+  HOLDFAST_CHECK(found != kColumns.end());
+  return *found;
+}
+
+// Returns a value that rows share if they fail in the same way.
+auto way_of_failing(const TableRow& row) {
+  const TableRow& part = row.failing_part();
+  const Column column = failing_column(part);
+  std::vector<std::string> fixes;
+  for (const TableFix& fix : row.fixes) fixes.push_back(fix.options);
+
+  // Data that has lost its protection has lost it against every fault.
+  check::Excuse limit = check::Excuse::none;
+  check::Cause cause = check::Cause::none;
+  report::Blockage::Kind blockage = report::Blockage::Kind::unknown;
+  if (part.measured.figures && column != Column::data) {
+    using enum report::Blockage::Kind;
+    const report::Explanation& why = part.evidence_of(column).run.explanation;
+    const check::Finding& found = why.finding;
+    const bool outlasts_ttl =
+        found.is_end_of_ttl() || found.is(check::Excuse::server_clock, check::Excuse::client_clock);
+    limit = outlasts_ttl ? check::Excuse::long_work : found.excuse;
+    if (!outlasts_ttl) cause = found.cause;
+    if (why.blockage)
+      blockage = why.blockage->kind == key_of_failed_acquire ? key : why.blockage->kind;
+  }
+  return std::tuple(row.misses_requirement(), part.measured.figures.has_value(), column, limit,
+                    cause, blockage, fixes);
+}
+
+// Returns true if the row fails because of the harm that the row `no fault` shows.
+bool follows_from_job(const TableRow& row, const TableRow& no_fault) {
+  return no_fault.fails(Column::holders) && failing_column(row.failing_part()) != Column::blocked;
+}
+
+// Returns the name of the form that a failure is about, or "".
+std::string failing_form(const TableRow& row) {
+  const TableRow& part = row.failing_part();
+  return part.measured.form[failing_column(part)];
+}
+
+// Returns sentences such as "Less safe in pause and outage (up to 6 s -> 2 s)." for one column.
+std::string worse_cells_text(const std::vector<TableRow>& rows, Column column) {
+  std::vector<std::pair<std::string, std::vector<std::string>>> names_by_cell;
+  for (const TableRow& row : rows) {
+    if (!row.regresses(column)) continue;
+    const auto form =
+        std::ranges::find_if(row.forms, [&](const auto& one) { return one.regresses(column); });
+    const bool is_shown =
+        row.before && row.measured.figures &&
+        figure_text(*row.before, column) != figure_text(*row.measured.figures, column);
+    const std::string cell = cell_text(is_shown ? row : *form, column);
+
+    auto same = std::ranges::find(names_by_cell, cell, [](const auto& one) { return one.first; });
+    if (same == names_by_cell.end()) same = names_by_cell.insert(same, {cell, {}});
+    same->second.push_back(is_shown ? row.name() : row.name() + " with " + form->form_name());
+  }
+
+  std::vector<std::string> parts;
+  for (const auto& [cell, names] : names_by_cell) {
+    parts.push_back(fmt::format("{} ({})", report::listed(names), cell));
+  }
+  if (parts.empty()) return "";
+  return fmt::format(" {} in {}.", column == Column::blocked ? "Blocked for longer" : "Less safe",
+                     fmt::join(parts, "; "));
+}
+
+// Says what is left for a row that misses a requirement, and has no fix.
+std::string no_fix_text(const TableRow& row) {
+  std::string text = "No tested setting of this lock meets this requirement.";
+  if (!row.conflicting_fix.empty()) {
+    const auto [other, column] = row.conflict;
+    const bool fails_job = other == Row::no_fault && column == Column::holders;
+    std::string harm = fmt::format("the lock {} {}",
+                                   column == Column::blocked ? "is blocked for too long in the row"
+                                                             : "no longer survives the row",
+                                   info(other).name);
+    if (fails_job) harm = "the job fails without any fault";
+    text = fmt::format(
+        "No tested setting of this lock meets all requirements. With {} this one is met, but {}.",
+        row.conflicting_fix, harm);
+    if (fails_job && row.misses(Column::blocked)) {
+      text += " " +
+              replay::untested(
+                  "Use a lock that renews its lease, so that the TTL can be shorter than the job.");
+    }
+  }
+
+  const bool harms_data = row.misses(Column::holders) && info(row.id).has_fault &&
+                          row.measured.figures.value().data >= Data::at_risk;
+  if (harms_data) text += " " + replay::untested(replay::kProtectResource);
+  if (row.misses(Column::blocked)) {
+    const auto& blockage = row.evidence_of(Column::blocked).run.explanation.blockage;
+    if (blockage && !blockage->remedy.empty()) text += " " + blockage->remedy;
+  }
+  return text;
+}
+
+void add_fix_details(const Table& table, const TableRow& row, std::vector<Detail>& details) {
+  if (!row.misses_requirement() || !row.measured.figures) return;
+  for (const TableFix& fix : row.fixes) {
+    details.push_back({"tested fix", fix.options, /*is_command=*/true});
+    details.push_back({"", fix.advice + ". " + price_text(fix)});
+  }
+  if (row.fixes.empty()) details.push_back({"no fix", no_fix_text(row)});
+
+  if (row.fixes.empty() && row.misses(Column::blocked) && table.limits_all_rows) {
+    details.push_back(
+        {"",
+         R"(If the limit is meant for other rows, name them: "max_blocked": { "ROW": "TIME" }.)"});
+  }
+}
+
 }  // namespace
+
+std::vector<Failure> failures_of(const TestResult& search) {
+  std::vector<Failure> failures;
+  for (const TableRow& row : search.table.value().rows) {
+    if (!search.fails(row)) continue;
+    const auto same = std::ranges::find_if(failures, [&](const Failure& one) {
+      return (one.row->id == Row::no_fault && follows_from_job(row, *one.row)) ||
+             way_of_failing(*one.row) == way_of_failing(row);
+    });
+    if (same == failures.end()) {
+      failures.push_back({&row});
+    } else {
+      same->others.push_back(&row);
+    }
+  }
+  return failures;
+}
+
+std::string price_text(const TableFix& fix) {
+  std::string cells;
+  for (const Column column : kColumns) cells += worse_cells_text(fix.worse, column);
+
+  // A lock that nobody gets is safe, so say how to get it back.
+  const bool needs_replica = std::ranges::any_of(fix.worse, [](const TableRow& row) {
+    return row.regresses(Column::blocked) && row.measured.figures &&
+           row.measured.figures->blocked >= kUntilRepaired;
+  });
+  if (needs_replica && fix.may_refuse) {
+    cells += " " + replay::untested("Add a replica, so that WAIT has one to spare.");
+  }
+  if (cells.empty()) cells = " No cell of the table gets worse.";
+  return fix.price.empty() ? cells.substr(1) : "The price: " + fix.price + "." + cells;
+}
+
+std::string remedy_text(const TableRow& row) {
+  if (!row.misses_requirement() || !row.measured.figures) return "";
+  std::vector<std::string> sentences;
+  for (const TableFix& fix : row.fixes) {
+    sentences.push_back(fmt::format("{} ({}). {}", fix.advice, fix.options, price_text(fix)));
+  }
+  return sentences.empty() ? no_fix_text(row) : fmt::to_string(fmt::join(sentences, " Or: "));
+}
+
+std::string failure_summary(const Table& table, const TableRow& row) {
+  const TableRow& part = row.failing_part();
+  const std::string form = failing_form(row);
+  return fmt::format("{}. Now{}: {}.",
+                     row.misses_requirement() ? "Required: " + missed_text(table, row)
+                                              : "Before: " + figures_text(part.before),
+                     &part == &row ? "" : ", for " + form, figures_text(part.measured.figures));
+}
 
 std::string failure_heading(const TableRow& row) {
   return (row.misses_requirement() ? "MISSED: " : "WORSE: ") + row.name();
@@ -87,7 +263,7 @@ std::string failure_heading(const TableRow& row) {
 
 std::vector<const CellEvidence*> leading_evidence(const TableRow& row) {
   if (!row.measured.figures) return {};
-  const auto fails = [&](Column column) { return row.misses(column) || row.regresses(column); };
+  const auto fails = [&](Column column) { return row.fails(column); };
 
   // The run of a tolerance has the smallest fault, so it says more than that of the data.
   std::vector<const CellEvidence*> runs;
@@ -101,34 +277,35 @@ std::vector<const CellEvidence*> leading_evidence(const TableRow& row) {
   return runs;
 }
 
-std::vector<Detail> failure_details(const TestResult& search, const TableRow& row) {
-  std::vector<Detail> details;
-  if (row.misses_requirement()) details.push_back({"required", missed_text(*search.table, row)});
-  if (row.regresses()) details.push_back({"before", figures_text(row.before)});
-  details.push_back({"now", now_text(row)});
+std::vector<Detail> failure_details(const Table& table, const Failure& failure) {
+  const TableRow& row = *failure.row;
+  const TableRow& part = row.failing_part();
+  std::vector<Detail> details{{"meaning", std::string(info(row.id).meaning)}};
+  if (const std::string form = failing_form(row); !form.empty()) details.push_back({"form", form});
+  if (row.misses_requirement()) details.push_back({"required", missed_text(table, row)});
+  if (part.regresses()) details.push_back({"before", figures_text(part.before)});
+  details.push_back({"now", now_text(part)});
 
-  const bool is_blocked_too_long = row.misses(Column::blocked) || row.regresses(Column::blocked);
-  for (const CellEvidence* evidence : leading_evidence(row)) {
-    const report::ViolationRun& run = evidence->run;
-    details.push_back({"result", run.explanation.summary.headline});
-    if (is_blocked_too_long && !run.is_trace && evidence == &row.evidence_of(Column::blocked)) {
-      details.push_back(
-          {"result", report::blocked_sentence(run.history, run.check_result.measured)});
+  for (const CellEvidence* evidence : leading_evidence(part)) {
+    const report::Explanation& why = evidence->run.explanation;
+    details.push_back({"result", why.summary.headline});
+    if (why.blockage && !why.blockage->reason.empty()) {
+      details.push_back({"blocked by", why.blockage->reason});
     }
-    details.push_back({"needs", faults_text(run.history.fault_text)});
+    details.push_back({"needs", faults_text(evidence->run.history.fault_text)});
   }
+
+  std::vector<std::string> others;
+  for (const TableRow* other : failure.others) others.push_back(other->name());
+  if (!others.empty()) details.push_back({"likewise", report::listed(others)});
   if (row.measured.figures) details.push_back({"replay", row.replay, /*is_command=*/true});
-  if (!row.fix.empty()) details.push_back({"tested fix", row.fix, /*is_command=*/true});
+  add_fix_details(table, row, details);
   return details;
 }
 
-std::string changed_settings_text(const Table& table) {
-  if (!table.differences) return "";
-  if (!table.differences->empty()) {
-    return fmt::format("Changed since the baseline: {}.", fmt::join(*table.differences, "; "));
-  }
-  const bool is_same = changed_rows_text(table, Change::worse).empty();
-  return is_same ? "" : "No setting or version has changed since the baseline.";
+std::string changed_settings_text(const std::vector<std::string>& differences) {
+  if (differences.empty()) return "";
+  return fmt::format("Changed since the baseline: {}.", fmt::join(differences, "; "));
 }
 
 std::vector<std::string> table_notes(const TestResult& search) {

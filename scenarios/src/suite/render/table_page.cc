@@ -20,19 +20,19 @@ struct Gauge {
   bool is_required = false;  // Otherwise the limit is the baseline's.
 };
 
-std::optional<Gauge> gauge_of(const Table& table, const TableRow& row, Column column) {
+std::optional<Gauge> gauge_of(const TableRow& row, Column column) {
   const bool has_bar =
       column == Column::holders ? info(row.id).has_size : column == Column::blocked;
   if (!has_bar || !row.measured.figures) return std::nullopt;
   const auto value_of = [column](const Figures& figures) {
-    if (column == Column::blocked) return figures.blocked;
-    return figures.has_one_holder ? kForEver : figures.tolerance;
+    if (column == Column::holders) return figures.limit();
+    return figures.blocked == kUntilRepaired ? kForEver : figures.blocked;
   };
 
   Gauge gauge{value_of(*row.measured.figures)};
   gauge.is_required = row.compliance[column] != Compliance::not_required;
   if (gauge.is_required) {
-    gauge.limit = column == Column::blocked ? table.max_blocked : row.survives.value().size;
+    gauge.limit = column == Column::blocked ? row.max_blocked : row.survives.value().size;
   } else if (row.before && value_of(*row.before) != kForEver) {
     gauge.limit = value_of(*row.before);
   }
@@ -43,7 +43,7 @@ std::optional<Gauge> gauge_of(const Table& table, const TableRow& row, Column co
 Duration full_scale(const Table& table, Column column) {
   Duration longest = table.ttl;
   for (const TableRow& row : table.rows) {
-    const auto gauge = gauge_of(table, row, column);
+    const auto gauge = gauge_of(row, column);
     if (gauge && gauge->value != kForEver) longest = std::max(longest, gauge->value);
     if (gauge && gauge->limit) longest = std::max(longest, *gauge->limit);
   }
@@ -66,16 +66,18 @@ Html bar(const Gauge& gauge, Duration scale) {
 
 // Returns the colour of a cell, which shows its harm.
 const char* tone_of(const TableRow& row, Column column) {
-  if (row.misses(column) || row.regresses(column)) return "bad";
+  if (row.fails(column)) return "bad";
   if (!row.measured.figures) return "plain";
 
   const Figures& figures = *row.measured.figures;
+  if (column == Column::blocked && figures.blocked == kUntilRepaired) return "warn";
   if (column == Column::blocked) return figures.blocked == kForEver ? "bad" : "plain";
   if (column == Column::data) {
     constexpr std::array kTones{"plain", "good", "good", "warn", "bad"};
     return kTones.at(static_cast<std::size_t>(figures.data));
   }
-  if (figures.has_one_holder || figures.tolerance > Duration()) return "good";
+  if (figures.has_one_holder || figures.tolerance > Duration() || figures.servers > 0)
+    return "good";
   return figures.data == Data::fenced ? "warn" : "bad";
 }
 
@@ -89,7 +91,11 @@ Html cell(const TestResult& search, const TableRow& row, Column column) {
   if (row.measured.figures) {
     content = html(R"(<a href="{}.html">{}</a>)", page_name(search, row.evidence_of(column)), text);
   }
-  if (const auto gauge = gauge_of(table, row, column)) {
+  if (const std::string& form = row.measured.form[column];
+      !form.empty() && column != Column::data) {
+    content += html(" <small>{}</small>", form);
+  }
+  if (const auto gauge = gauge_of(row, column)) {
     content += bar(*gauge, full_scale(table, column));
   }
   return html(R"(<td class="{}">{}</td>)", tone_of(row, column), content);
@@ -109,29 +115,27 @@ Html table_card(const TestResult& search) {
   }
   for (const std::string& note : table_notes(search)) notes += html("<p>{}</p>", note);
 
-  return report::html_template(
-      "table.html", {{"title", table_title(search)},
-                     {"holders", column_title(table, Column::holders)},
-                     {"max_blocked", table.max_blocked ? seconds_text(*table.max_blocked) : ""},
-                     {"has_requirement", search.has_requirement ? "yes" : ""},
-                     {"has_baseline", table.differences ? "yes" : ""},
-                     {"rows", rows},
-                     {"notes", notes}});
+  return report::html_template("table.html",
+                               {{"title", table_title(search)},
+                                {"holders", column_title(table, Column::holders)},
+                                {"has_requirement", search.has_requirement ? "yes" : ""},
+                                {"has_baseline", table.differences ? "yes" : ""},
+                                {"rows", rows},
+                                {"notes", notes}});
 }
 
 Html failing_row_cards(const TestResult& search) {
   Html cards;
-  for (const TableRow& row : search.table->rows) {
-    if (!search.fails(row)) continue;
+  for (const Failure& failure : failures_of(search)) {
     Html details;
-    for (const Detail& one : failure_details(search, row)) {
+    for (const Detail& one : failure_details(*search.table, failure)) {
       const Html text =
           one.is_command ? html(R"(<code class="command">{}</code>)", one.text) : Html(one.text);
       details += html("<dt>{}</dt><dd>{}</dd>", report::capitalized(one.label), text);
     }
     cards += html(R"(<section class="card"><h2 class="bad">{} <small>{}</small></h2>)"
                   R"(<dl class="facts">{}</dl></section>)",
-                  failure_heading(row), search.file, details);
+                  failure_heading(*failure.row), search.file, details);
   }
   return cards;
 }

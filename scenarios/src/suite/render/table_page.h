@@ -11,7 +11,7 @@ namespace holdfast::suite {
 // Returns a card with the table and its notes. Each cell links to the page of its evidence.
 report::Html table_card(const TestResult& search);
 
-// Returns a card for each row that fails.
+// Returns a card for each failure.
 report::Html failing_row_cards(const TestResult& search);
 
 // Returns the name of the page of some evidence, without ".html": "mylock.pause".

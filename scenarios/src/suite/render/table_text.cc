@@ -15,13 +15,6 @@ namespace {
 
 using Lines = std::vector<std::string>;
 
-std::string figure_text(const Figures& figures, Column column) {
-  if (column == Column::blocked) return seconds_text(figures.blocked);
-  if (column == Column::data) return std::string(name(figures.data));
-  if (figures.has_one_holder) return "yes";
-  return figures.tolerance > Duration() ? "up to " + seconds_text(figures.tolerance) : "no";
-}
-
 // Appends a column to `lines`, which all have the same width before and afterwards.
 void append_column(const Lines& cells, Lines& lines) {
   const std::size_t width = report::width(std::ranges::max(cells, {}, report::width));
@@ -32,7 +25,7 @@ void append_column(const Lines& cells, Lines& lines) {
 }
 
 // Returns the head of a table, and a line for each of `rows`, without its name.
-Lines aligned_lines(const Table& table, const std::set<Row>& rows) {
+Lines aligned_lines(const Table& table, const std::set<Row>& rows, bool names_forms) {
   Lines lines;
   const auto add_column = [&](const std::string& title, const auto& text_of) {
     Lines cells{title};
@@ -47,11 +40,14 @@ Lines aligned_lines(const Table& table, const std::set<Row>& rows) {
     add_column(column_title(table, column),
                [column](const TableRow& row) { return cell_text(row, column); });
   }
+  const bool has_forms = std::ranges::any_of(
+      table.rows, [](const TableRow& row) { return !worst_form_text(row).empty(); });
+  if (names_forms && has_forms) add_column("worst form", worst_form_text);
   add_column("", remarks_text);
   return lines;
 }
 
-// Returns the lines of tables that stand side by side.
+// Returns the lines of tables that stand side by side. Only a single one has room for its forms.
 Lines side_by_side(const std::vector<const TestResult*>& searches) {
   std::set<Row> rows;
   for (const TestResult* one : searches) {
@@ -62,7 +58,7 @@ Lines side_by_side(const std::vector<const TestResult*>& searches) {
   for (const Row id : rows) names.emplace_back(info(id).name);
   append_column(names, lines);
   for (const TestResult* one : searches) {
-    Lines table = aligned_lines(*one->table, rows);
+    Lines table = aligned_lines(*one->table, rows, /*names_forms=*/searches.size() == 1);
     table.insert(table.begin(), report::escape_terminal(table_title(*one)));
     append_column(table, lines);
   }
@@ -82,7 +78,23 @@ std::string fitted(const std::string& line, std::size_t columns) {
 
 std::string seconds_text(Duration figure) {
   if (figure == kForEver) return "for ever";
+  if (figure == kUntilRepaired) return "until repaired";
   return fmt::format("{} s", std::chrono::duration<double>(figure).count());
+}
+
+std::string figure_text(const Figures& figures, Column column) {
+  if (column == Column::blocked) return seconds_text(figures.blocked);
+  if (column == Column::data) return std::string(name(figures.data));
+  if (figures.servers > 0)
+    return "up to " + report::counted(static_cast<std::uint64_t>(figures.servers), "server");
+  if (figures.limit() == kForEver) return "yes";
+  return figures.tolerance > Duration() ? "up to " + seconds_text(figures.tolerance) : "no";
+}
+
+std::string size_text(const model::Requirement& entry) {
+  if (entry.servers > 0)
+    return report::counted(static_cast<std::uint64_t>(entry.servers), "server");
+  return entry.size ? seconds_text(*entry.size) : "";
 }
 
 std::string table_title(const TestResult& search) {
@@ -92,7 +104,7 @@ std::string table_title(const TestResult& search) {
 
 std::string column_title(const Table& table, Column column) {
   if (column == Column::holders) return table.is_semaphore ? "within permits" : "one holder";
-  return column == Column::data ? "otherwise" : "lock blocked";
+  return column == Column::data ? "otherwise" : "blocked";
 }
 
 std::string cell_text(const TableRow& row, Column column) {
@@ -106,12 +118,13 @@ std::string cell_text(const TableRow& row, Column column) {
   if (column == Column::data) {
     const bool has_changed = row.changes[column] != Change::none && before != now;
     if (has_changed) return fmt::format("data {} -> {}", before, now);
+    if (figures.is_bounded) return row.id == Row::long_work ? "job unfinished" : "not tested";
     return figures.has_one_holder ? "" : "data " + now;
   }
 
   if (before == now) return now;
   const auto has_tolerance = [](const Figures& one) {
-    return !one.has_one_holder && one.tolerance > Duration();
+    return one.limit() != kForEver && one.tolerance > Duration();
   };
   if (column == Column::holders && has_tolerance(figures) && has_tolerance(*row.before)) {
     now = seconds_text(figures.tolerance);
@@ -119,10 +132,23 @@ std::string cell_text(const TableRow& row, Column column) {
   return before + " -> " + now;
 }
 
+std::string worst_form_text(const TableRow& row) {
+  const std::string& harm = row.measured.form[Column::holders];
+  const std::string& blocking = row.measured.form[Column::blocked];
+  if (blocking.empty() || blocking == harm) return harm;
+  if (harm.empty()) return blocking;
+
+  // Most faults can leave a key for its TTL, so a second name is only for a lock that stays
+  // blocked.
+  return row.measured.figures.value().blocked < kUntilRepaired ? harm
+                                                               : harm + "; blocked: " + blocking;
+}
+
 std::string remarks_text(const TableRow& row) {
   Lines remarks;
   if (row.survives) {
-    remarks.push_back(row.survives->size ? "needs " + seconds_text(*row.survives->size) : "needed");
+    const std::string size = size_text(*row.survives);
+    remarks.push_back(size.empty() ? "needed" : "needs " + size);
   }
   if (row.misses_requirement()) {
     remarks.emplace_back("MISSED");
@@ -140,20 +166,22 @@ std::string remarks_text(const TableRow& row) {
 std::string figures_text(const std::optional<Figures>& figures) {
   if (!figures) return "not tested";
   std::string holders = "one holder,";
-  if (!figures->has_one_holder) {
-    holders = figures->tolerance == Duration()
-                  ? "two holders,"
-                  : fmt::format("one holder {}, otherwise", figure_text(*figures, Column::holders));
+  if (figures->servers > 0 || (figures->limit() != kForEver && figures->tolerance > Duration())) {
+    holders = fmt::format("one holder {},{}", figure_text(*figures, Column::holders),
+                          figures->has_one_holder ? "" : " otherwise");
+  } else if (!figures->has_one_holder) {
+    holders = "two holders,";
   }
   return fmt::format("{} data {}, lock blocked {}{}", holders, name(figures->data),
-                     figures->blocked == kForEver ? "" : "for ", seconds_text(figures->blocked));
+                     figures->blocked >= kUntilRepaired ? "" : "for ",
+                     seconds_text(figures->blocked));
 }
 
 std::string tried_sizes_text(const Table& table) {
   Duration job = kForEver, fault = kForEver;
   for (const TableRow& row : table.rows) {
     const std::optional<Figures>& figures = row.measured.figures;
-    if (!info(row.id).has_size || !figures || !figures->has_one_holder) continue;
+    if (!info(row.id).has_size || !figures || figures->limit() != kForEver) continue;
     Duration& tried = row.id == Row::long_work ? job : fault;
     tried = std::min(tried, figures->tolerance);
   }
@@ -194,16 +222,16 @@ std::string tables_as_markdown(const std::vector<TestResult>& results) {
     const std::string title = report::without_local_paths(table_title(one));
     text += fmt::format("## {}\n\n| fault |", report::escape_markdown(title));
     for (const Column column : kColumns) text += " " + column_title(*one.table, column) + " |";
-    text += " |\n|---|---|---|---|---|\n";
+    text += " worst form | |\n|---|---|---|---|---|---|\n";
 
     for (const TableRow& row : one.table->rows) {
       text += "| " + row.name() + " |";
       for (const Column column : kColumns) {
         const std::string cell = report::escape_markdown(cell_text(row, column));
-        const bool stands_out = !cell.empty() && (row.regresses(column) || row.misses(column));
+        const bool stands_out = !cell.empty() && row.fails(column);
         text += stands_out ? " **" + cell + "** |" : " " + cell + " |";
       }
-      text += " " + remarks_text(row) + " |\n";
+      text += " " + worst_form_text(row) + " | " + remarks_text(row) + " |\n";
     }
     text += "\n";
   }

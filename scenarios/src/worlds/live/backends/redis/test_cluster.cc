@@ -163,7 +163,8 @@ void TestCluster::open_later_replication_links() {
     }
 
     const auto* const promotion = fault.as<model::Promote>();
-    if (promotion == nullptr || !promotion->old_master_demoted_after) continue;
+    if (promotion == nullptr) continue;
+    if (!promotion->old_master_demoted_after && !promotion->replicas_follow_after) continue;
     for (const std::string& server : reachable_servers(scenario_)) {
       if (server != fault.target) replication_link(server, fault.target);
     }

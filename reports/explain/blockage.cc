@@ -1,0 +1,248 @@
+#include "reports/explain/blockage.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <map>
+
+#include "reports/check/record/effects.h"
+#include "reports/diagnose/messages.h"
+#include "reports/text/plain_text.h"
+
+namespace holdfast::report {
+namespace {
+
+// What is in the waiter's way on one server. `reason` continues a sentence that starts "On n1, ".
+using Obstacle = Blockage;
+
+class BlockedWaiter {
+ public:
+  BlockedWaiter(const Record& record, const Grant& call, const check::Measurement& measured)
+      : record_(record), call_(call), from_(measured.blocked_from), at_(measured.blocked_at) {}
+
+  Blockage blockage() const {
+    if (const auto rejected = rejected_job()) return *rejected;
+
+    // A client can be stuck on a server that is no longer a master.
+    std::map<NodeId, Obstacle> obstacles;
+    for (const history::NodeSetup& server : record_.history.setup.nodes) {
+      if (contains(masters_, server.node)) {
+        obstacles[server.node] = on_master(server.node);
+      } else if (!has_asked_a_master()) {
+        obstacles[server.node] = error_reply(server.node).value_or(Obstacle());
+      }
+    }
+    return summary_of(obstacles);
+  }
+
+ private:
+  using enum Blockage::Kind;
+
+  // Joins the obstacles into sentences. Servers with the same obstacle share one.
+  Blockage summary_of(const std::map<NodeId, Obstacle>& obstacles) const {
+    Blockage all;
+    for (const auto& [node, one] : obstacles) {
+      if (one.kind > all.kind) all = {.kind = one.kind, .event = one.event};
+    }
+
+    std::map<std::string, std::vector<std::string>> servers;
+    for (const auto& [node, one] : obstacles) {
+      const bool matters = one.kind > idle_waiter || (one.kind == all.kind && one.kind != unknown);
+      if (matters) servers[one.reason].push_back(record_.node(node));
+    }
+    for (const auto& [reason, names] : servers) {
+      all.reason +=
+          fmt::format("{}On {}, {}.", all.reason.empty() ? "" : " ", listed(names), reason);
+    }
+    return all;
+  }
+
+  std::optional<Blockage> rejected_job() const {
+    const Grant& job = call_.acquired && call_.returned.at <= at_
+                           ? call_
+                           : record_.grants[call_.previous_of_actor];
+    if (!job.acquired || job.returned.at < from_) return std::nullopt;
+    for (const EventIndex index : record_.accesses) {
+      const Event& access = record_.event(index);
+      if (access.grant != job.id || access.is_accepted()) continue;
+      return Blockage{rejected_token,
+                      fmt::format("{} gets the lock, but {} rejects its fencing token, because it "
+                                  "has seen a higher one.",
+                                  waiter_, record_.resource(access.resource)),
+                      {},
+                      index};
+    }
+    return std::nullopt;
+  }
+
+  Obstacle on_master(NodeId node) const {
+    if (is_down(node)) return on_dead_master(node);
+
+    // The waiter's own key may be that of an attempt that is about to fail for another reason.
+    const std::vector<const StoredKey*> keys = record_.keys_at(node, call_.resource, index_);
+    const auto foreign = std::ranges::find_if(
+        keys, [&](const StoredKey* one) { return one->setter != call_.actor; });
+    if (foreign != keys.end()) return leftover_key(**foreign);
+    if (const auto error = error_reply(node)) return *error;
+    if (const auto wait = failed_wait(node)) return *wait;
+
+    const EventIndex started = record_.previous({Kind::node_started, 0, node}, index_);
+    const Nanos delay = call_.setup->restart_delay;
+    if (delay > 0 && started != kNoEvent && at_ < record_.event(started).at + delay) {
+      return {restart_delay,
+              fmt::format("the lock takes no key for {} after a start of the server", span(delay)),
+              {},
+              started};
+    }
+    return keys.empty() ? on_free_master(node) : leftover_key(*keys.front());
+  }
+
+  Obstacle on_dead_master(NodeId node) const {
+    std::string reason = "Redis is down";
+    const auto& servers = record_.history.setup.nodes;
+    if (std::ranges::count(servers, node, &history::NodeSetup::replica_of) > 0) {
+      reason += fmt::format(", and no replica has taken over by {}", seconds(at_));
+
+      // Sentinels are the nodes that store nothing.
+      std::vector<std::string> dead;
+      for (NodeId other = 1; other < record_.history.nodes.size(); ++other) {
+        const bool is_sentinel = std::ranges::count(servers, other, &history::NodeSetup::node) == 0;
+        if (is_sentinel && is_down(other)) dead.push_back(record_.node(other));
+      }
+      if (!dead.empty()) reason += "; Sentinel lacks " + listed(dead);
+    }
+    return {dead_master, reason, {}, record_.previous({Kind::node_crashed, 0, node}, index_)};
+  }
+
+  Obstacle leftover_key(const StoredKey& stored) const {
+    const Nanos deadline = record_.deadline_before(stored, index_).deadline;
+    const bool has_owner = stored.grant != 0 || stored.setter != 0;
+    const Grant& owner = record_.grants[stored.grant];
+    std::string reason = has_owner ? record_.key_of(owner, stored.setter) : "a key";
+    reason += " is in the way";
+    if (deadline == history::kNoTtl) reason += ", and has no TTL";
+    if (deadline >= at_) reason += " until it expires at " + seconds(deadline);
+
+    Obstacle obstacle{key, reason, {}, stored.set.event};
+    if (stored.grant == 0) return obstacle;
+    const std::string name = record_.actor(owner.actor);
+    const auto is_past = [&](const check::Moment& one) { return one.happened() && one.at <= at_; };
+    if (is_past(owner.crashed)) {
+      obstacle.reason += fmt::format(". {} crashed at {}", name, seconds(owner.crashed.at));
+    } else if (is_past(owner.release_called)) {
+      obstacle.reason +=
+          fmt::format(", although {} called release at {}", name, seconds(owner.release_called.at));
+    } else if (is_past(owner.returned) && !owner.acquired) {
+      obstacle.kind = key_of_failed_acquire;
+      obstacle.reason += fmt::format(". {}'s acquire failed{}, and nobody removed the key", name,
+                                     lost_reply_clause(stored));
+    }
+    return obstacle;
+  }
+
+  std::string lost_reply_clause(const StoredKey& stored) const {
+    const history::Message* const write = command_behind(record_, stored.set.event);
+    if (write == nullptr) return "";
+    const bool knows_replies = record_.history.setup.world == history::World::sim;
+    return fmt::format(" although its {} had run{}", name_of(*write),
+                       knows_replies && write->answered < 0 ? ": the reply was lost" : "");
+  }
+
+  std::optional<Obstacle> error_reply(NodeId node) const {
+    for (const history::Message* command : commands_ | std::views::reverse) {
+      if (command->node != node || command->reply.starts_with("NOSCRIPT")) continue;
+      if (command->failed) {
+        return Obstacle{server_error,
+                        fmt::format("{}'s {} gets the error \"{}\"{}", waiter_, name_of(*command),
+                                    command->reply, lost_replicas_clause(node))};
+      }
+      if (command->writes) break;
+    }
+    return std::nullopt;
+  }
+
+  std::optional<Obstacle> failed_wait(NodeId node) const {
+    for (EventIndex i = index_; i > 0 && record_.event(i - 1).at >= from_; --i) {
+      const Event& wait = record_.event(i - 1);
+      if (!wait.is(Kind::wait_returned) || wait.node != node) continue;
+      if (wait.replicated()) break;
+      return Obstacle{
+          missing_replica, "too few replicas confirm WAIT" + lost_replicas_clause(node), {}, i - 1};
+    }
+    return std::nullopt;
+  }
+
+  // Names the other servers of the master's replication group that are down or cut off from it.
+  std::string lost_replicas_clause(NodeId master) const {
+    std::vector<std::string> lost;
+    for (const history::NodeSetup& server : record_.history.setup.nodes) {
+      const NodeId node = server.node;
+      if (node == master || record_.address_of(node) != record_.address_of(master)) continue;
+      if (is_down(node)) {
+        lost.push_back(record_.node(node) + " is down");
+      } else if (is_cut(node, master)) {
+        lost.push_back(record_.node(node) + " is cut off");
+      }
+    }
+    return lost.empty() ? "" : "; " + listed(lost);
+  }
+
+  Obstacle on_free_master(NodeId node) const {
+    if (!record_.history.setup.evidence.server_keys || record_.history.messages.empty()) return {};
+    const auto newest_first = commands_ | std::views::reverse;
+    const auto last = std::ranges::find(newest_first, node, &history::Message::node);
+    const std::string asked =
+        last == newest_first.end()
+            ? fmt::format("has sent no command there since {}", seconds(from_))
+            : fmt::format("last sent a command there at {}", seconds((*last)->sent));
+    return {idle_waiter,
+            fmt::format("the lock has no key at {}, and {} {}", seconds(at_), waiter_, asked)};
+  }
+
+  bool has_asked_a_master() const {
+    return !commands_.empty() && contains(masters_, commands_.back()->node);
+  }
+
+  bool is_down(NodeId node) const {
+    return is_active(record_, {Kind::node_crashed, 0, node}, index_);
+  }
+
+  bool is_cut(NodeId one, NodeId other) const {
+    return std::ranges::any_of(
+        std::span(record_.history.events).first(index_), [&](const Event& e) {
+          if (!e.is(Kind::fault_fired, Kind::hosts_separated)) return false;
+          const bool has_ends = std::minmax({e.node, e.peer()}) == std::minmax({one, other});
+          const auto ends_it = [&](const Event& end) {
+            return end.is(Kind::fault_ended) && end.fault_number() == e.fault_number() &&
+                   end.at <= at_;
+          };
+          return has_ends && e.symptom() == history::Symptom::partitioned &&
+                 std::ranges::none_of(record_.history.events, ends_it);
+        });
+  }
+
+  const Record& record_;
+  const Grant& call_;  // The waiter's latest acquire at `at_`.
+  const Nanos from_, at_;
+  const EventIndex index_ = index_after(record_, at_);
+  const std::string waiter_ = record_.actor(call_.actor);
+  const std::vector<NodeId> masters_ = record_.masters(*call_.setup, index_);
+  const std::vector<const history::Message*> commands_ =
+      commands_during(record_, call_.actor, {from_, at_});
+};
+
+}  // namespace
+
+Blockage find_blockage(const Record& record, const check::Measurement& measured) {
+  HOLDFAST_CHECK(measured.waiter != 0);
+  for (const Grant& call : record.all_grants() | std::views::reverse) {
+    const bool is_made = call.called.happened() && call.called.at <= measured.blocked_at;
+    if (is_made && call.actor == measured.waiter) {
+      return BlockedWaiter(record, call, measured).blockage();
+    }
+  }
+  return {};
+}
+
+}  // namespace holdfast::report
