@@ -79,11 +79,14 @@ class BlockedWaiter {
   Obstacle on_master(NodeId node) const {
     if (is_down(node)) return on_dead_master(node);
 
-    // The waiter's own key may be that of an attempt that is about to fail for another reason.
+    // The key of an acquire in progress may be about to go, because that fails for another reason.
     const std::vector<const StoredKey*> keys = record_.keys_at(node, call_.resource, index_);
-    const auto foreign = std::ranges::find_if(
-        keys, [&](const StoredKey* one) { return one->setter != call_.actor; });
-    if (foreign != keys.end()) return leftover_key(**foreign);
+    const auto left = std::ranges::find_if(keys, [&](const StoredKey* one) {
+      const Grant& owner = record_.grants[one->grant];
+      return one->grant == 0 ? one->setter != call_.actor
+                             : owner.time_of(owner.returned, at_) < at_;
+    });
+    if (left != keys.end()) return leftover_key(**left);
     if (const auto error = error_reply(node)) return *error;
     if (const auto wait = failed_wait(node)) return *wait;
 
@@ -175,17 +178,22 @@ class BlockedWaiter {
 
   // Names the other servers of the master's replication group that are down or cut off from it.
   std::string lost_replicas_clause(NodeId master) const {
-    std::vector<std::string> lost;
+    std::vector<std::string> down, cut_off;
     for (const history::NodeSetup& server : record_.history.setup.nodes) {
       const NodeId node = server.node;
       if (node == master || record_.address_of(node) != record_.address_of(master)) continue;
       if (is_down(node)) {
-        lost.push_back(record_.node(node) + " is down");
+        down.push_back(record_.node(node));
       } else if (is_cut(node, master)) {
-        lost.push_back(record_.node(node) + " is cut off");
+        cut_off.push_back(record_.node(node));
       }
     }
-    return lost.empty() ? "" : "; " + listed(lost);
+
+    const auto clause = [](const std::vector<std::string>& names, std::string_view state) {
+      if (names.empty()) return std::string();
+      return fmt::format("; {} {} {}", listed(names), names.size() == 1 ? "is" : "are", state);
+    };
+    return clause(down, "down") + clause(cut_off, "cut off");
   }
 
   Obstacle on_free_master(NodeId node) const {

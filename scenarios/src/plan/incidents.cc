@@ -79,6 +79,12 @@ model::FaultSpec Incidents::split(const Sides& sides, const Timing& timing) cons
           .duration = timing.length};
 }
 
+Duration Incidents::longest_unnoticed_silence() const {
+  // A Sentinel that has lost its connection counts from the last reply to its PING.
+  const Duration ping_interval = local_sentinel.empty() ? Ms() : Ms(1'000);
+  return std::max(Duration(), detection_time(parts.scenario) - ping_interval);
+}
+
 Faults Incidents::lag(const Hosts& lagging, const Timing& timing) const {
   Faults faults;
   for (const std::string& replica : lagging) {

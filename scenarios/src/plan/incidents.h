@@ -52,6 +52,9 @@ struct Incidents {
   // Splits the network, and promotes nobody.
   model::FaultSpec split(const Sides& sides, const Timing& timing) const;
 
+  // Returns for how long the master can be silent before an automatic failover may begin.
+  Duration longest_unnoticed_silence() const;
+
   // The incidents below need replicas. After each promotion, the other replicas follow the new
   // master, and so does the old one once it is repaired.
 

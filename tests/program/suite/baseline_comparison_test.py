@@ -112,7 +112,7 @@ def test_row_that_already_says_no_can_get_worse_in_one_form():
             "lock": {"ttl": "10s", "watchdog": False, "replicas": 1}}
     record(lock)
     assert not table()["failover"]["one_holder"]
-    result = assert_worse(with_lock(lock, replicas=0), "failover", "form replicas lag", "before one holder, data safe")
+    result = assert_worse(with_lock(lock, replicas=0), "failover", "form all replicas lag", "before one holder, data safe")
     assert "  no  " in re.search(r"\nfailover .*WORSE\n", result.output)[0]
 
 

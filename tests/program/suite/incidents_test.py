@@ -44,7 +44,7 @@ def test_failover_can_be_planned():
     assert_damages_data(*PLANNED)
     forms = measure(PLANNED[0] | {"survives": {"failover": True}}, "failover", status=1)["forms"]
     assert forms["planned failover"]["data"] == "damaged"
-    assert forms["replicas lag"]["one_holder"]  # The job ends before Sentinel notices a dead master.
+    assert forms["all replicas lag"]["one_holder"]  # The job ends before Sentinel notices a dead master.
 
 
 @pytest.mark.long
@@ -62,7 +62,7 @@ def test_stopped_clock_is_a_pause():
 def test_promoted_replica_may_be_the_one_that_lags():
     servers = REPLICATED | {"n3": {"replica_of": "n1"}}
     row = measure(with_lock(FIXED_LEASE, replicas=1) | {"servers": servers, "work": "8s"}, "failover")
-    assert row["forms"]["replicas lag"]["one_holder"] and not row["forms"]["one replica lags"]["one_holder"]
+    assert row["forms"]["all replicas lag"]["one_holder"] and not row["forms"]["some replicas lag"]["one_holder"]
     assert row["blocked"] is not None  # The other replica follows, so WAIT succeeds again.
 
 

@@ -88,7 +88,7 @@ def test_dead_master_whose_failover_outlasts_the_job_gives_one_holder():
     servers = {"n1": {"sentinels": 3, "down_after": "4s"}, "n2": {"replica_of": "n1"}}
     for work, has_one_holder in ("1s", True), ("9s", False):
         row = measure(PLAIN | {"servers": servers, "work": work}, "failover")
-        assert row["forms"]["replicas lag"]["one_holder"] == has_one_holder
+        assert row["forms"]["all replicas lag"]["one_holder"] == has_one_holder
 
 
 def test_rejected_release_leaves_the_lock_blocked_for_a_whole_ttl():

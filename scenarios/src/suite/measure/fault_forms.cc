@@ -110,7 +110,7 @@ Forms network_delays(const Stage& stage) {
 
   Hosts all = redis_hosts(stage);
   all.push_back(stage.subject.scenario.guarded_server.name);
-  constexpr Phases kBeforeAccesses = kBeforeAcquire | kBetweenJobs | kWhileWorking;
+  constexpr Phases kBeforeAccesses = kBeforeAcquire | kBetweenJobs | kWhileWorking | kInRenewal;
   Variants to_all{{holder, kBeforeAccesses, kBeforeAcquire, delay(Direction::to_client, all), true},
                   {holder, kBeforeAccesses, kBeforeWrite, delay(Direction::to_server, all), true},
                   {holder, kBeforeRenewal, 0, delay(Direction::both, all)}};
@@ -306,18 +306,19 @@ class Failovers {
       handovers.push_back(planned(by_name()));
     }
 
-    Variants all_lag, one_lags;
+    Variants all_lag, some_lag;
     for (const Duration lag : {Duration(stage_.lead), Duration(kLongestLag)}) {
       std::ranges::move(dead_masters(replicas(), lag, {last_replica()}),
                         std::back_inserter(all_lag));
     }
-    for (const std::string& one : replicas().size() > 1 ? distinct_replicas() : Hosts()) {
-      std::ranges::move(dead_masters({one}, kLongestLag, {one}), std::back_inserter(one_lags));
+    for (const Hosts& some : some_replicas()) {
+      std::ranges::move(dead_masters(some, kLongestLag, {some.front()}),
+                        std::back_inserter(some_lag));
     }
 
     Forms forms{{"dead master", dead},
-                {"replicas lag", all_lag},
-                {"one replica lags", one_lags},
+                {"all replicas lag", all_lag},
+                {"some replicas lag", some_lag},
                 {"planned failover", handovers},
                 {"hung master", {hung_master()}}};
     if (scenario_.cluster) {
@@ -332,8 +333,11 @@ class Failovers {
   Forms split_brains() const {
     if (replicas().empty()) return {};
     Forms forms{{"isolated master", splits({})}};
-    if (replicas().size() > 1)
-      forms.push_back({"replica on each side", splits({replicas().front()})});
+    Variants on_each_side;
+    for (auto end = replicas().begin() + 1; end != replicas().end(); ++end) {
+      std::ranges::move(splits({replicas().begin(), end}), std::back_inserter(on_each_side));
+    }
+    if (!on_each_side.empty()) forms.push_back({"replica on each side", on_each_side});
     if (incidents_.is_automatic) return forms;
 
     // If the old master stays writable, only a new process reaches the new one.
@@ -362,6 +366,20 @@ class Failovers {
       if (std::ranges::count(distinct, settings(one), settings) == 0) distinct.push_back(one);
     }
     return distinct;
+  }
+
+  // Returns groups of each size that leaves some replica out. Each distinct replica leads one.
+  std::vector<Hosts> some_replicas() const {
+    std::vector<Hosts> groups;
+    for (const std::string& first : distinct_replicas()) {
+      Hosts group{first};
+      for (const std::string& other : replicas()) {
+        if (other == first) continue;
+        groups.push_back(group);
+        group.push_back(other);
+      }
+    }
+    return groups;
   }
 
   // Returns the choices of Sentinels that fail with the master. If that loss prevents the failover,

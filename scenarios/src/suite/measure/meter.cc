@@ -387,11 +387,12 @@ class FormMeter {
     if (!harm || size > figures_.tolerance) return;
 
     // How soon an election ends is luck, so only a time in which none can begin is safe.
-    const Duration detection = plan::detection_time(stage_.subject.scenario);
-    if (may_start_failover(experiment) && harm->seen.promotion && size > detection) {
-      const bool is_required = required_ > detection && required_ < size;
-      figures_.tolerance = is_required ? *required_ : detection;
-      return try_size(experiment, figures_.tolerance);
+    const Duration undetected = stage_.incidents.longest_unnoticed_silence();
+    if (may_start_failover(experiment) && harm->seen.promotion && size > undetected) {
+      const bool is_required = required_ > undetected && required_ < size;
+      figures_.tolerance = is_required ? *required_ : undetected;
+      if (figures_.tolerance > Duration()) try_size(experiment, figures_.tolerance);
+      return;
     }
 
     // The overlap usually shrinks with the fault, which predicts the threshold. A threshold that is
@@ -430,6 +431,12 @@ class FormMeter {
     if (has_late_reply && stage_.timeout) limits.push_back(*stage_.timeout);
     // One limit may have to cover two round trips, and TCP can double an outage.
     if (has_late_reply) limits.push_back(limits.back() / 2);
+
+    // A holder that stops on a loss sends its write only if the delayed round trips before that,
+    // of which there are up to four, fit into its lease.
+    if (row_ == Row::network_delay && experiment.variant->delays_writes) {
+      for (const int round_trips : {2, 3, 4}) limits.push_back(ttl_ * 9 / 10 / round_trips);
+    }
 
     // While the masters are silent, no rival gets the lock either. They must return during the job.
     if (experiment.variant->stops_masters) {
