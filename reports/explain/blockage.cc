@@ -156,7 +156,9 @@ class BlockedWaiter {
     for (const history::Message* command : commands_ | std::views::reverse) {
       if (command->node != node || command->reply.starts_with("NOSCRIPT")) continue;
       if (command->failed) {
-        return Obstacle{server_error,
+        const bool lacks_replica =
+            command->reply.starts_with("NOREPLICAS") && !lost_replicas_clause(node).empty();
+        return Obstacle{lacks_replica ? missing_replica : server_error,
                         fmt::format("{}'s {} gets the error \"{}\"{}", waiter_, name_of(*command),
                                     command->reply, lost_replicas_clause(node))};
       }
@@ -170,8 +172,13 @@ class BlockedWaiter {
       const Event& wait = record_.event(i - 1);
       if (!wait.is(Kind::wait_returned) || wait.node != node) continue;
       if (wait.replicated()) break;
-      return Obstacle{
-          missing_replica, "too few replicas confirm WAIT" + lost_replicas_clause(node), {}, i - 1};
+
+      // A replica that is only resynchronizing is not missing.
+      const std::string lost = lost_replicas_clause(node);
+      return Obstacle{lost.empty() ? server_error : missing_replica,
+                      "too few replicas confirm WAIT" + lost,
+                      {},
+                      i - 1};
     }
     return std::nullopt;
   }

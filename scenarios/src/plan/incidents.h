@@ -39,6 +39,8 @@ enum class Stop : std::uint8_t { kill, orderly, power_loss };
 inline constexpr Ms kNameMovesAfter{100};
 // Redis starts a full sync of a replica after 5 s. This leaves as much again.
 inline constexpr Ms kResync{10'000};
+// Sentinel demotes an old master 8 s after it has seen it as a master, and looks every 10 s.
+inline constexpr Ms kUntilDemoted{20'000};
 
 struct Incidents {
   // `parts` must outlive this.

@@ -432,7 +432,7 @@ std::string_view advice_for(report::Blockage::Kind blockage) {
   using enum report::Blockage::Kind;
   switch (blockage) {
     case missing_replica:
-      return "Add a replica, so that WAIT has one to spare. Without WAIT, the lock is less safe.";
+      return "Add a replica, so that there is one to spare. A lock that needs fewer is less safe.";
     case key_of_failed_acquire:
       return "Release after a failed acquire.";
     case dead_master:

@@ -157,7 +157,7 @@ std::optional<Figures> read_row(const RowInfo& row, const model::Value& value,
 // tolerance is rounded by up to 2 %, and jitter moves it by some milliseconds, so 5 % and 10 ms
 // mean nothing.
 bool tolerates_less(const Figures& one, const Figures& other) {
-  if (one.has_one_holder != other.has_one_holder) return other.has_one_holder;
+  if (!one.has_one_holder && other.has_one_holder) return true;
   if (one.limit() == kForEver) return false;
   return one.tolerance < other.tolerance - other.tolerance / 20 - Ms(10);
 }
@@ -175,6 +175,10 @@ ByColumn<Change> changes_between(const Figures& before, const Figures& now, Dura
 
   ByColumn<Change> changes;
   changes[Column::holders] = change_by(tolerates_less);
+  // A "yes" is no improvement if it was tried only with sizes that were safe before.
+  const bool has_tried_less =
+      now.limit() == kForEver && now.tolerance > Duration() && now.tolerance <= before.tolerance;
+  if (has_tried_less) changes[Column::holders] = Change::none;
   changes[Column::blocked] = change_by([retry](const Figures& one, const Figures& other) {
     return is_blocked_longer(one.blocked, other.blocked, retry);
   });
@@ -321,8 +325,10 @@ void compare(const std::vector<RecordedForm>& before, Duration retry, TableRow& 
     if (form != row.forms.end()) {
       form->before = figures;
     } else if (!row.measured.is_filtered) {
-      row.forms.push_back(
-          {.id = row.id, .applies = false, .compliance = row.compliance, .before = figures});
+      // No requirement covers a form that is gone, unless it states how many servers may fail.
+      const bool is_covered = row.survives && row.survives->servers > 0;
+      row.forms.push_back({.id = row.id, .applies = false, .before = figures});
+      if (is_covered) row.forms.back().compliance.values.fill(Compliance::met);
       row.forms.back().measured.form.values.fill(name);
     }
   }

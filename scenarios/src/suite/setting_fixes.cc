@@ -166,42 +166,50 @@ bool is_beyond_comparison(const TableRow& now) {
          now.measured.figures->tolerance >= now.before->tolerance;
 }
 
+using Cell = std::pair<TableRow*, Column>;
+
 class FixSearch {
  public:
   FixSearch(const plan::Subject& subject, const search::SearchOptions& options, Table& table)
       : options_(options), table_(table), unchanged_(subject, table.job.length) {
     for (TableRow& row : table.rows) {
       if (row.applies && !row.measured.is_filtered) unchanged_.rows.emplace(row.id, row);
-      if (row.misses_requirement()) missed_.push_back(&row);
+      for (const Column column : {Column::holders, Column::blocked}) {
+        if (row.misses(column)) missed_.emplace_back(&row, column);
+      }
     }
   }
 
-  // Gives each row the candidate that fixes it together with most other rows.
+  // Gives each missed cell the candidate that fixes it together with most other cells.
   void offer_best(const std::vector<Fix>& candidates) {
     struct Choice {
       const Fix* fix = nullptr;
       std::shared_ptr<LazyTable> table;
       std::size_t reach = 0;
     };
-    std::map<Row, Choice> best;
+    std::map<Cell, Choice> best;
     for (const Fix& fix : candidates) {
       options_.on_progress("testing " + options_of(fix));
       auto subject = with_settings(unchanged_.file(), fix);
       if (!subject) continue;
 
       const auto changed = std::make_shared<LazyTable>(std::move(*subject), table_.job.length);
-      const std::vector<TableRow*> fixed = rows_fixed_by(fix, *changed);
-      for (const TableRow* row : fixed) {
-        if (best[row->id].reach < fixed.size()) best[row->id] = {&fix, changed, fixed.size()};
+      const std::vector<Cell> fixed = cells_fixed_by(fix, *changed);
+      for (const Cell& cell : fixed) {
+        if (best[cell].reach < fixed.size()) best[cell] = {&fix, changed, fixed.size()};
       }
       if (fixed.size() == missed_.size()) break;
     }
 
-    for (TableRow* const row : missed_) {
-      const Choice& choice = best[row->id];
+    for (const auto& [row, column] : missed_) {
+      const Choice& choice = best[{row, column}];
       if (choice.fix == nullptr) continue;
-      row->fixes.push_back({options_of(*choice.fix), choice.fix->advice, choice.fix->price,
-                            worse_rows(*choice.table), choice.fix->may_refuse});
+      const std::string options = options_of(*choice.fix);
+      if (row->fixes.empty() || row->fixes.back().options != options) {
+        row->fixes.push_back({options, choice.fix->advice, choice.fix->price,
+                              worse_rows(*choice.table), choice.fix->may_refuse});
+      }
+      row->fixes.back().meets[column] = true;
     }
   }
 
@@ -210,17 +218,14 @@ class FixSearch {
     return model::as_options(fix.settings).substr(1);
   }
 
-  // Returns the rows that `changed` fixes, or none if it breaks a requirement.
-  std::vector<TableRow*> rows_fixed_by(const Fix& fix, LazyTable& changed) {
-    std::vector<TableRow*> fixed;
-    for (TableRow* const row : missed_) {
+  // Returns the cells that `changed` fixes, or none if it breaks a requirement.
+  std::vector<Cell> cells_fixed_by(const Fix& fix, LazyTable& changed) {
+    std::vector<Cell> fixed;
+    for (const auto& [row, column] : missed_) {
       // A driver that ignores the new setting no longer matches its file, which shows as a bug.
       const TableRow& now = changed[row->id];
       if (now.measured.bugs.size() > row->measured.bugs.size()) return {};
-      const auto is_still_missed = [&](Column column) {
-        return row->misses(column) && now.misses(column);
-      };
-      if (std::ranges::none_of(kColumns, is_still_missed)) fixed.push_back(row);
+      if (!now.misses(column)) fixed.emplace_back(row, column);
     }
     if (fixed.empty()) return {};
 
@@ -230,7 +235,7 @@ class FixSearch {
       };
       if (!is_required(changed.file(), row.id) || std::ranges::none_of(kColumns, is_broken))
         continue;
-      for (TableRow* const one : fixed) {
+      for (const auto& [one, column] : fixed) {
         if (!one->conflicting_fix.empty()) continue;
         one->conflicting_fix = options_of(fix);
         one->conflict = {row.id, *std::ranges::find_if(kColumns, is_broken)};
@@ -251,12 +256,8 @@ class FixSearch {
       for (TableRow& form : row.forms) form.compliance = {};
       compare(recorded_forms(unchanged_[id]), table_.retry, row);
 
-      row.changes = {};
       for (TableRow& form : row.forms) {
         if (is_beyond_comparison(form)) form.changes[Column::holders] = Change::none;
-        for (const Column column : kColumns) {
-          if (form.regresses(column)) row.changes[column] = Change::worse;
-        }
       }
       if (row.regresses()) worse.push_back(std::move(row));
     }
@@ -266,7 +267,7 @@ class FixSearch {
   const search::SearchOptions& options_;
   const Table& table_;
   LazyTable unchanged_;
-  std::vector<TableRow*> missed_;
+  std::vector<Cell> missed_;
 };
 
 }  // namespace

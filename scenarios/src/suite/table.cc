@@ -5,11 +5,20 @@
 namespace holdfast::suite {
 
 bool TableRow::regresses(Column column) const {
-  return changes[column] == Change::worse && compliance[column] == Compliance::not_required;
+  if (forms.empty()) {
+    return changes[column] == Change::worse && compliance[column] == Compliance::not_required;
+  }
+  return std::ranges::any_of(forms,
+                             [column](const TableRow& form) { return form.regresses(column); });
 }
 
 bool TableRow::regresses() const {
   return std::ranges::any_of(kColumns, [this](Column column) { return regresses(column); });
+}
+
+bool TableRow::lacks_fix(Column column) const {
+  return misses(column) &&
+         std::ranges::none_of(fixes, [column](const TableFix& fix) { return fix.meets[column]; });
 }
 
 const TableRow& TableRow::failing_part() const {

@@ -43,7 +43,8 @@ struct TableFix {
   std::string advice, price;  // As in report::TestedFix.
   // The rows that the settings make worse. Their `before` has the figures without the settings.
   std::vector<TableRow> worse = {};
-  bool may_refuse = false;  // As in replay::Fix.
+  bool may_refuse = false;    // As in replay::Fix.
+  ByColumn<bool> meets = {};  // The missed cells that it was chosen for.
 };
 
 // A row of the table, or one of its forms.
@@ -79,6 +80,8 @@ struct TableRow {
   bool regresses(Column column) const;
   bool regresses() const;
   bool fails(Column column) const { return misses(column) || regresses(column); }
+  // Returns true if the cell misses its requirement, and none of the fixes is for it.
+  bool lacks_fix(Column column) const;
   // Returns the form that best shows how the row regresses, or else the row itself. A missed
   // requirement comes first.
   const TableRow& failing_part() const;

@@ -124,3 +124,9 @@ def test_one_cause_gets_one_block_after_the_changed_setting():
     assert [line for line in lines if line.startswith(("MISSED", "WORSE"))] == ["MISSED: no fault"]
     assert any(line.startswith("  meaning ") for line in lines)
     assert any(line.startswith("  likewise     long work, pause, ") for line in lines)
+
+
+def test_job_that_is_stopped_sooner_is_worse():
+    lock = {"servers": {"n1": {}}, "lock": {"ttl": "1s", "max_hold": "5s"}, "work": "500ms"}
+    record(lock)
+    assert_worse(with_lock(lock, max_hold="1s") | {"abort_on_loss": True}, "long work", "job unfinished")

@@ -88,3 +88,22 @@ def test_lock_that_recovers_after_a_repair_is_not_blocked_for_ever():
 def test_caller_that_gives_up_early_does_not_make_a_lock_blocked_for_ever():
     servers = {"n1": {"sentinels": 3, "down_after": "5s"}, "n2": {"replica_of": "n1"}}
     assert 20 < measure({"servers": servers, "lock": {"ttl": "10s", "replicas": 1}, "work": "1s"}, "restart")["blocked"] < 60
+
+
+@pytest.mark.parametrize("master, lock, work", [({}, {"replicas": 1}, "45s"), ({"min_replicas_to_write": 1}, {}, "15s")])
+def test_lock_that_is_safe_only_while_it_is_blocked_has_two_holders(master, lock, work):
+    servers = {"n1": master, "n2": master | {"replica_of": "n1"}}
+    row = measure({"servers": servers, "lock": lock | {"ttl": "10s"}, "work": work}, "failover")
+    assert row["blocked_until_repaired"] and not row["forms"]["dead master"]["one_holder"]
+
+
+def test_replica_of_a_redlock_master_can_miss_the_key_of_a_bare_majority():
+    servers = {name: {} for name in ("n1", "n2", "n3")} | {"r1": {"replica_of": "n1"}}
+    lock = {"servers": servers, "lock": {"algorithm": "redlock", "ttl": "1s", "watchdog": False}, "work": "500ms"}
+    assert not measure(lock, "failover")["one_holder"]
+
+
+def test_outage_lasts_for_a_failover_even_if_the_ttl_is_short():
+    servers = {"n1": {"sentinels": 3, "down_after": "4s"}, "n2": {"replica_of": "n1"}}
+    row = measure({"servers": servers, "lock": {"protocol": "set-nx-px", "ttl": "1s"}, "work": "500ms"}, "outage")
+    assert row["largest"] > 4 and row["forms"]["Redis hangs"]["blocked"] > 4

@@ -114,3 +114,16 @@ def test_size_of_a_minority_outage_is_a_number_of_servers():
 def test_requirement_that_cannot_be_checked_is_one_error(key, value, advice):
     write("mylock.json", PLAIN | {key: value})
     assert re.search(rf"\Amylock.json:1:\d+: .*{advice}.*\n\Z", holdfast("test", status=2).output)
+
+
+def test_unfinished_job_does_not_hide_another_missed_row():
+    write("mylock.json", {"servers": {"n1": {}}, "lock": {"ttl": "1s", "max_hold": "1s"}, "abort_on_loss": True, "work": "3s",
+                          "survives": {"eviction": True}})
+    assert re.findall("MISSED: (.*)", holdfast("test --row eviction", status=1).output) == ["no fault", "eviction"]
+
+
+def test_fix_for_one_of_two_requirements_says_which_one_remains():
+    write("mylock.json", with_lock(FENCED, fencing=False) | {"survives": {"eviction": True}, "max_blocked": {"eviction": "1us"}})
+    result = holdfast("test --row eviction", status=1)
+    assert "lock.fencing=true" in table()["eviction"]["fixes"][0]["options"]
+    assert 'No tested setting of this lock also meets "max_blocked".' in result.text

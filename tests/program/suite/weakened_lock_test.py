@@ -6,7 +6,7 @@ import shutil
 import pytest
 from harness.locks import ONE_SERVER
 from harness.program import LOCKS, holdfast, read_json, write
-from harness.tables import (CI_PAGE, DURABLE, FENCED, FIXED_LEASE, PLAIN, PROTECTED, assert_worse, record,
+from harness.tables import (CI_PAGE, DURABLE, FENCED, FIXED_LEASE, PLAIN, PROTECTED, assert_worse, measure, record,
                             rows_that_are, table, with_lock)
 
 
@@ -143,6 +143,8 @@ def test_redlock_on_fewer_servers_fails():
 
     record(redlock(5))
     assert_worse(redlock(3), "minority outage", "up to 2 servers -> up to 1 server")
+    assert_worse(redlock(3) | {"survives": {"minority outage": True}, "max_blocked": "1m"}, "minority outage")
+    measure(redlock(3) | {"survives": {"minority outage": 1}}, "minority outage")
 
 
 @pytest.mark.parametrize("setting", [{"quorum": 3}, {"sentinels": 1}], ids=["quorum of 3", "one Sentinel"])

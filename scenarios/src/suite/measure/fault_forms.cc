@@ -14,6 +14,7 @@ using model::Fault;
 using model::Partition;
 using model::PartitionMode;
 using plan::Hosts;
+using plan::kUntilDemoted;
 using plan::on_process;
 using plan::Promotion;
 using plan::Stop;
@@ -28,8 +29,6 @@ constexpr Phases kWhileWorking = kWhileHolding | kWriteAtRenewal | kBeforeWrite;
 
 // A replica acknowledges its master's writes once a second, so a shorter lag goes unnoticed.
 constexpr Ms kLongestLag{1'000};
-// Sentinel demotes an old master 8 s after it has seen it as a master, and looks every 10 s.
-constexpr Ms kUntilDemoted{20'000};
 
 // Returns a fault on the victim's process, which lasts for its size if it has one.
 auto on_victim(const Fault& effect) {
@@ -405,7 +404,11 @@ class Failovers {
     for (const Hosts& sentinels : lost_sentinels()) {
       const auto faults = [=, *this](const Placement& at) {
         const plan::Timing death{delayed(at.onset.when, lag), at.repair_after};
-        return plan::joined(incidents_.lag(lagging, {at.onset.when, at.repair_after}),
+        // The replicas must miss the key of the race's winner.
+        const model::Trigger lags_from = at.onset.phase == kAfterRace
+                                             ? model::Trigger{.at = Stage::kStart - Ms(1)}
+                                             : at.onset.when;
+        return plan::joined(incidents_.lag(lagging, {lags_from, at.repair_after}),
                             incidents_.dead_master(death, promotion, sentinels));
       };
       variants.push_back(variant(

@@ -77,7 +77,11 @@ class FormMeter {
     if (info(row).has_size) {
       const Duration usual = row == Row::long_work ? std::max(kLongestJobInTtls * ttl_, 2 * job)
                                                    : kLargestFaultInTtls * ttl_;
-      result_.largest = figures_.tolerance = std::max(usual, required.value_or(usual));
+      // With Sentinel's defaults, a failover begins only after several of the usual TTLs.
+      const Duration for_failover =
+          info(row).stops_masters && can_fail_over() ? stage.takeover : Ms();
+      result_.largest = figures_.tolerance =
+          std::max({usual, for_failover, required.value_or(usual)});
     }
   }
 
@@ -128,6 +132,9 @@ class FormMeter {
       }
     }
 
+    if (figures_.blocked >= kUntilRepaired) {
+      for (const auto& [experiment, tolerance] : tried) try_early_repairs(experiment);
+    }
     if (row_ == Row::long_work) try_longest_finished_job(variants.front());
     if (info(row_).has_size) limit_to_completed_sizes();
     if (figures_.has_one_holder) figures_.servers = form.servers;
@@ -204,18 +211,16 @@ class FormMeter {
   // for minutes, first without a repair and then with one. Returns kForEver, kUntilRepaired, or 0
   // if the lock recovers by itself. The longer run has then recorded how long that takes.
   Duration confirm_block(Experiment experiment, Duration at) {
-    if (experiment.patience > Duration()) {
-      const bool awaits_repair = experiment.variant->needs_repair && !experiment.repair_after;
-      return awaits_repair ? kUntilRepaired : kForEver;
-    }
+    const bool awaits_repair = experiment.variant->needs_repair && !experiment.repair_after;
+    if (experiment.patience > Duration()) return awaits_repair ? kUntilRepaired : kForEver;
     if (figures_.blocked == kForEver) return kForEver;
     if (experiment.rivals.empty()) experiment.rivals = {{std::chrono::ceil<Ms>(at), ttl_}};
     experiment.patience = stage_.longest_recovery;
 
     // Once a repair is known to be needed, it only remains to see whether it always helps.
-    if (!experiment.variant->needs_repair || figures_.blocked < kUntilRepaired) {
+    if (!awaits_repair || figures_.blocked < kUntilRepaired) {
       if (run(experiment)->seen.has_recovered()) return {};
-      if (!experiment.variant->needs_repair) return kForEver;
+      if (!awaits_repair) return kForEver;
     }
     experiment.repair_after = experiment.variant->promotes_after + stage_.takeover + ttl_;
     return run(experiment)->seen.has_recovered() ? kUntilRepaired : kForEver;
@@ -459,9 +464,11 @@ class FormMeter {
     return limits;
   }
 
+  bool can_fail_over() const {
+    return stage_.incidents.is_automatic && !stage_.incidents.replicas.empty();
+  }
   bool may_start_failover(const Experiment& experiment) const {
-    return experiment.variant->stops_masters && stage_.incidents.is_automatic &&
-           !stage_.incidents.replicas.empty();
+    return experiment.variant->stops_masters && can_fail_over();
   }
 
   // Returns the longest sleep between two jobs after which the old master still grants A the lock,
@@ -518,6 +525,18 @@ class FormMeter {
       for (const Duration size : sizes) {
         if (size > Duration() && size <= figures_.tolerance) try_size(experiment, size);
       }
+    }
+  }
+
+  // A lock that nobody gets has one holder. If the repair comes while A still works, a rival can
+  // enter after all. It must come after A's key has expired, but only the lock knows when that is.
+  void try_early_repairs(Experiment experiment) {
+    if (!experiment.variant->needs_repair || experiment.onset.phase == kBetweenJobs) return;
+    for (const Duration later : {Duration(), ttl_ / 2, ttl_}) {
+      experiment.repair_after = experiment.variant->promotes_after + stage_.takeover + later;
+      experiment.job =
+          std::min(job_, *experiment.repair_after + plan::kUntilDemoted + plan::kResync + ttl_);
+      find_overlap(experiment);
     }
   }
 

@@ -47,6 +47,7 @@ struct RowInfo {
   bool counts_servers = false;  // Its size is a number of servers.
   bool has_fault = true;
   bool needs_promotion = false;  // It has been tested only if some run promoted a replica.
+  bool stops_masters = false;  // Some of its forms silence the masters, which can start a failover.
 };
 
 inline constexpr auto kRows = std::to_array<RowInfo>({
@@ -63,8 +64,11 @@ inline constexpr auto kRows = std::to_array<RowInfo>({
     {Row::network_delay, "network delay",
      "Each round trip of a client to Redis and to the resource takes longer.", true},
     {Row::partition, "partition", "A client is cut off from Redis and from the resource.", true},
-    {Row::outage, "outage", "Redis is unreachable, hangs or rejects writes. The resource works.",
-     true},
+    {.id = Row::outage,
+     .name = "outage",
+     .meaning = "Redis is unreachable, hangs or rejects writes. The resource works.",
+     .has_size = true,
+     .stops_masters = true},
     {Row::server_clock, "server clock", "The clocks of the masters jump.", true},
     {Row::client_clock, "client clock", "The wall clock of a client jumps.", true},
     {Row::client_crash, "client crash", "A holder or a waiter dies."},
@@ -74,10 +78,16 @@ inline constexpr auto kRows = std::to_array<RowInfo>({
      .name = "minority outage",
      .meaning = "A minority of the masters fails.",
      .counts_servers = true},
-    {Row::restart, "restart",
-     "The masters are down for some time, and then load what they have written to disk.", true},
-    {Row::power_loss, "power loss",
-     "The masters are down for some time, and lose what they had not fsynced.", true},
+    {.id = Row::restart,
+     .name = "restart",
+     .meaning = "The masters are down for some time, and then load what they have written to disk.",
+     .has_size = true,
+     .stops_masters = true},
+    {.id = Row::power_loss,
+     .name = "power loss",
+     .meaning = "The masters are down for some time, and lose what they had not fsynced.",
+     .has_size = true,
+     .stops_masters = true},
     {Row::eviction, "eviction", "The masters evict a key of the lock, or are flushed."},
     {.id = Row::failover,
      .name = "failover",

@@ -117,13 +117,19 @@ auto way_of_failing(const TableRow& row) {
     if (why.blockage)
       blockage = why.blockage->kind == key_of_failed_acquire ? key : why.blockage->kind;
   }
+
+  // A lock that stays blocked differs from one that is blocked for some time.
+  const bool is_blocked = part.measured.figures && row.fails(Column::blocked);
+  const bool stays_blocked = is_blocked && part.measured.figures->blocked >= kUntilRepaired;
   return std::tuple(row.misses_requirement(), part.measured.figures.has_value(), column, limit,
-                    cause, blockage, fixes);
+                    cause, blockage, is_blocked, stays_blocked, fixes);
 }
 
-// Returns true if the row fails because of the harm that the row `no fault` shows.
+// Returns true if the row fails because the job has two holders without any fault.
 bool follows_from_job(const TableRow& row, const TableRow& no_fault) {
-  return no_fault.fails(Column::holders) && failing_column(row.failing_part()) != Column::blocked;
+  const std::optional<Figures>& job = no_fault.measured.figures;
+  return job && !job->has_one_holder && no_fault.fails(Column::holders) &&
+         failing_column(row.failing_part()) != Column::blocked;
 }
 
 // Returns the name of the form that a failure is about, or "".
@@ -158,10 +164,18 @@ std::string worse_cells_text(const std::vector<TableRow>& rows, Column column) {
                      fmt::join(parts, "; "));
 }
 
-// Says what is left for a row that misses a requirement, and has no fix.
+// Says what is left for the missed cells that have no fix. Returns "" if there are none.
 std::string no_fix_text(const TableRow& row) {
+  const bool lacks_safety = row.lacks_fix(Column::holders),
+             is_blocked = row.lacks_fix(Column::blocked);
+  if (!lacks_safety && !is_blocked) return "";
+
   std::string text = "No tested setting of this lock meets this requirement.";
-  if (!row.conflicting_fix.empty()) {
+  if (!row.fixes.empty()) {
+    text = fmt::format(R"(No tested setting of this lock also meets "{}".)",
+                       lacks_safety ? "survives" : "max_blocked");
+  }
+  if (row.fixes.empty() && !row.conflicting_fix.empty()) {
     const auto [other, column] = row.conflict;
     const bool fails_job = other == Row::no_fault && column == Column::holders;
     std::string harm = fmt::format("the lock {} {}",
@@ -172,17 +186,19 @@ std::string no_fix_text(const TableRow& row) {
     text = fmt::format(
         "No tested setting of this lock meets all requirements. With {} this one is met, but {}.",
         row.conflicting_fix, harm);
-    if (fails_job && row.misses(Column::blocked)) {
+    if (fails_job && is_blocked) {
       text += " " +
               replay::untested(
                   "Use a lock that renews its lease, so that the TTL can be shorter than the job.");
     }
   }
 
-  const bool harms_data = row.misses(Column::holders) && info(row.id).has_fault &&
-                          row.measured.figures.value().data >= Data::at_risk;
+  // A semaphore's holders share their resource, so no check of it can tell them apart.
+  const bool is_semaphore = row.measured.witnesses[Column::holders]->scenario.lock.permits > 1;
+  const bool harms_data = lacks_safety && info(row.id).has_fault && !is_semaphore &&
+                          !row.measured.figures.value().has_one_holder;
   if (harms_data) text += " " + replay::untested(replay::kProtectResource);
-  if (row.misses(Column::blocked)) {
+  if (is_blocked) {
     const auto& blockage = row.evidence_of(Column::blocked).run.explanation.blockage;
     if (blockage && !blockage->remedy.empty()) text += " " + blockage->remedy;
   }
@@ -195,9 +211,9 @@ void add_fix_details(const Table& table, const TableRow& row, std::vector<Detail
     details.push_back({"tested fix", fix.options, /*is_command=*/true});
     details.push_back({"", fix.advice + ". " + price_text(fix)});
   }
-  if (row.fixes.empty()) details.push_back({"no fix", no_fix_text(row)});
+  if (const std::string rest = no_fix_text(row); !rest.empty()) details.push_back({"no fix", rest});
 
-  if (row.fixes.empty() && row.misses(Column::blocked) && table.limits_all_rows) {
+  if (row.lacks_fix(Column::blocked) && table.limits_all_rows) {
     details.push_back(
         {"",
          R"(If the limit is meant for other rows, name them: "max_blocked": { "ROW": "TIME" }.)"});
@@ -245,7 +261,9 @@ std::string remedy_text(const TableRow& row) {
   for (const TableFix& fix : row.fixes) {
     sentences.push_back(fmt::format("{} ({}). {}", fix.advice, fix.options, price_text(fix)));
   }
-  return sentences.empty() ? no_fix_text(row) : fmt::to_string(fmt::join(sentences, " Or: "));
+  const std::string rest = no_fix_text(row);
+  return fmt::format("{}{}{}", fmt::join(sentences, " Or: "),
+                     sentences.empty() || rest.empty() ? "" : " ", rest);
 }
 
 std::string failure_summary(const Table& table, const TableRow& row) {
