@@ -7,6 +7,7 @@
 #include <map>
 
 #include "reports/check/record/effects.h"
+#include "reports/check/thresholds.h"
 #include "reports/diagnose/messages.h"
 #include "reports/text/plain_text.h"
 
@@ -33,7 +34,9 @@ class BlockedWaiter {
         obstacles[server.node] = error_reply(server.node).value_or(Obstacle());
       }
     }
-    return summary_of(obstacles);
+    Blockage all = summary_of(obstacles);
+    if (all.kind == key || all.kind == key_of_failed_acquire) all.reason += late_waiter_sentence();
+    return all;
   }
 
  private:
@@ -56,6 +59,24 @@ class BlockedWaiter {
           fmt::format("{}On {}, {}.", all.reason.empty() ? "" : " ", listed(names), reason);
     }
     return all;
+  }
+
+  // Names the wait that followed the last key, if it is a large part of the blocked time.
+  std::string late_waiter_sentence() const {
+    Nanos gone = at_, granted = record_.end;
+    for (const NodeId node : masters_) {
+      for (const StoredKey* one : record_.keys_at(node, call_.resource, index_)) {
+        gone = std::max(gone, one->removed.at);
+      }
+    }
+    for (const Grant& grant : record_.all_grants()) {
+      const bool is_next =
+          grant.acquired && grant.resource == call_.resource && grant.returned.at > at_;
+      if (is_next) granted = std::min(granted, grant.returned.at);
+    }
+    if (granted == record_.end || granted - gone <= (granted - from_) / 4) return "";
+    return fmt::format(" After {}, nobody takes the lock until {}.", seconds(gone),
+                       seconds(granted));
   }
 
   std::optional<Blockage> rejected_job() const {
@@ -125,7 +146,11 @@ class BlockedWaiter {
     std::string reason = has_owner ? record_.key_of(owner, stored.setter) : "a key";
     reason += " is in the way";
     if (deadline == history::kNoTtl) reason += ", and has no TTL";
-    if (deadline >= at_) reason += " until it expires at " + seconds(deadline);
+    if (stored.removed.happened() && stored.removed.at + check::kRounding < deadline) {
+      reason += " until it is removed at " + seconds(stored.removed.at);
+    } else if (deadline >= at_) {
+      reason += " until it expires at " + seconds(deadline);
+    }
 
     Obstacle obstacle{key, reason, {}, stored.set.event};
     if (stored.grant == 0) return obstacle;

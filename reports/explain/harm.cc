@@ -55,8 +55,18 @@ std::string blocked_sentence(const history::History& history, const check::Measu
   const std::string length = measured.blocked == check::kForEver
                                  ? "until the run ended"
                                  : "for " + blocked_text(measured.blocked);
-  return fmt::format("From {} on, the lock was blocked {} while {} wanted it.",
-                     seconds(measured.blocked_from), length, history.actors[measured.waiter]);
+
+  // The figure is then shorter than the wait that the timeline shows.
+  const auto ends_meanwhile = [&](const history::Event& e) {
+    return e.is(history::Kind::fault_ended) && measured.blocked_from < e.at &&
+           e.at < measured.blocked_at;
+  };
+  const bool omits_fault =
+      measured.blocked != check::kForEver && std::ranges::any_of(history.events, ends_meanwhile) &&
+      std::ranges::count(history.events, history::Kind::node_promoted, &history::Event::kind) == 0;
+  return fmt::format("From {} on, the lock was blocked {} while {} wanted it{}.",
+                     seconds(measured.blocked_from), length, history.actors[measured.waiter],
+                     omits_fault ? ", not counting the time of the fault" : "");
 }
 
 }  // namespace holdfast::report

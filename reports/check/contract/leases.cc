@@ -115,13 +115,30 @@ Excuse why_unrenewed(const Run& run, const Turn& holder, Interval time) {
   return is_only_late ? Excuse::watchdog_gives_up : Excuse::none;
 }
 
+// Returns how much of `work` the running holder spent in requests that a fault held up.
+Nanos time_held_up(const Turn& holder, const Conditions& own, Interval work) {
+  std::vector<Interval> requests = holder.accesses;
+  for (const Call& check : holder.checks) requests.push_back({check.begin, check.end});
+  if (!holder.watchdog) {
+    for (const Call& extend : holder.extends) requests.push_back({extend.begin, extend.end});
+  }
+
+  Nanos total = 0;
+  for (const Interval request : requests) {
+    const Interval part{std::max(request.begin, work.begin), std::min(request.end, work.end)};
+    if (!part.empty() && !own.hold(kServed, part)) total += part.length() - own.missed_time(part);
+  }
+  return total;
+}
+
 // Returns why a critical section has outlasted the lease that `call` gave. A fault is to blame only
 // if the work would otherwise have fitted into the TTL.
 Excuse why_outlasted(const Run& run, const Turn& holder, const Call& call, Nanos at) {
   const Interval work{call.end, std::max(at, std::min(holder.left, run.end))};
   const Conditions own = Conditions(run).of(holder);
   const Nanos missed = own.missed_time(work);
-  if (work.length() - missed >= holder.ttl) return Excuse::long_work;
+  if (work.length() - missed - time_held_up(holder, own, work) >= holder.ttl)
+    return Excuse::long_work;
 
   const Interval lease{decided_at(run, holder, call), work.end};
   if (!own.hold(kRuns, lease)) return Excuse::pause;

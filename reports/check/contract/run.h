@@ -64,6 +64,7 @@ struct Turn {
   std::vector<Call> checks = {};
   Call failed_reentry = {};              // The first nested acquire that failed.
   std::vector<Interval> reentries = {};  // All nested acquires, in order.
+  std::vector<Interval> accesses = {};   // The caller's reads and writes of guarded resources.
   bool was_cancelled = false;  // The caller itself ended the acquire, or limited the hold.
   // The wait may have ended during a request, which a driver's timeout would then have cancelled.
   bool has_timed_out = false;

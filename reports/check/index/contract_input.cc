@@ -257,7 +257,7 @@ void read_held_call(const Event& event, const Grant& grant, Turn& turn) {
   }
 }
 
-// Adds what the lock said to a holder.
+// Adds what a holder did, and what the lock said to it.
 void read_lease_event(const Event& event, const Grant& grant, Turn& turn) {
   using enum Kind;
   const Nanos at = event.at;
@@ -271,6 +271,8 @@ void read_lease_event(const Event& event, const Grant& grant, Turn& turn) {
   }
 
   if (event.is(held_called, held_returned)) read_held_call(event, grant, turn);
+  if (event.is(read_sent, write_sent)) turn.accesses.push_back({at, kNever});
+  if (event.is(access_returned) && !turn.accesses.empty()) turn.accesses.back().end = at;
   if (event.is(release_skipped)) {
     turn.skipped_release = at;
     turn.needs_release = !event.is_candidate();
@@ -356,7 +358,8 @@ void read_contract_input(const history::History& history, const Timeline& timeli
   for (const Event& event : history.events) {
     using enum Kind;
     if (event.is(renewal_sent, renewed, renewal_failed, valid_until, valid_until_reached,
-                 loss_notified, held_called, held_returned, release_skipped)) {
+                 loss_notified, held_called, held_returned, release_skipped, read_sent, write_sent,
+                 access_returned)) {
       const Grant& grant = timeline.grants[timeline.find(event.actor, event.grant)];
       if (Turn* const turn = find_turn(run, grant)) read_lease_event(event, grant, *turn);
     } else if (event.disrupts_process() || event.changes_topology() || event.changes_clock() ||

@@ -340,7 +340,9 @@ constexpr auto kRemedies = std::to_array<RemedyInfo>({
     {Remedy::faster_retry, "faster retries", "Retry more often", "waiters send more commands",
      use_faster_retry},
     {Remedy::shorter_ttl, "shorter TTL", "Use a shorter TTL",
-     "a shorter pause or outage costs a holder the lock", use_shorter_ttl, FixScope::ttl},
+     "a holder loses the lock after a shorter pause or outage, or in a shorter job if it does not "
+     "renew the lease",
+     use_shorter_ttl, FixScope::ttl},
     {Remedy::faster_failover, "faster failover", "Detect a dead master sooner",
      "a shorter stall of the master starts a failover", use_faster_failover},
 });
@@ -432,7 +434,8 @@ std::string_view advice_for(report::Blockage::Kind blockage) {
   using enum report::Blockage::Kind;
   switch (blockage) {
     case missing_replica:
-      return "Add a replica, so that there is one to spare. A lock that needs fewer is less safe.";
+      return "Repair the replica or its link. A lock that can do without a replica is less safe, "
+             "because a failover can promote one that lacks the key.";
     case key_of_failed_acquire:
       return "Release after a failed acquire.";
     case dead_master:

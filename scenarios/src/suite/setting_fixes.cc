@@ -90,10 +90,14 @@ class Candidates {
   void add_for_blocked_time(const TableRow& row) {
     // A tenth of the limit is left for the luck of the next measurement.
     const Duration limit = row.max_blocked.value();
-    const Duration excess = row.measured.figures->blocked - limit * 9 / 10;
+    const Duration blocked = row.measured.figures->blocked, excess = blocked - limit * 9 / 10;
     const replay::Goal goal{lock_.ttl - std::min(excess, lock_.ttl), limit};
 
     add({faster_retry}, goal);
+    // A waiter may sleep for a share of the TTL, too. Then a smaller cut is enough.
+    const double share = std::chrono::duration<double>(limit * 9 / 10) / blocked;
+    const auto scaled = std::chrono::round<Duration>(lock_.ttl * share);
+    if (blocked < kUntilRepaired && scaled > goal.ttl * 5 / 4) add({shorter_ttl}, {scaled, limit});
     if (with_remedy(Fix(file_), shorter_ttl, goal)) {
       add({shorter_ttl}, goal);
       add({shorter_ttl, watchdog}, goal);
@@ -206,8 +210,8 @@ class FixSearch {
       if (choice.fix == nullptr) continue;
       const std::string options = options_of(*choice.fix);
       if (row->fixes.empty() || row->fixes.back().options != options) {
-        row->fixes.push_back({options, choice.fix->advice, choice.fix->price,
-                              worse_rows(*choice.table), choice.fix->may_refuse});
+        row->fixes.push_back(
+            {options, choice.fix->advice, choice.fix->price, worse_rows(*choice.table)});
       }
       row->fixes.back().meets[column] = true;
     }

@@ -43,7 +43,6 @@ struct TableFix {
   std::string advice, price;  // As in report::TestedFix.
   // The rows that the settings make worse. Their `before` has the figures without the settings.
   std::vector<TableRow> worse = {};
-  bool may_refuse = false;    // As in replay::Fix.
   ByColumn<bool> meets = {};  // The missed cells that it was chosen for.
 };
 

@@ -33,6 +33,19 @@ def test_key_of_a_crashed_holder(world):
     assert re.fullmatch(r"On n1, A's key is in the way until it expires at 3.\d+ s. A crashed at 0.\d+ s.", reason)
 
 
+def test_key_that_is_removed_does_not_expire():
+    reason, _ = explain({"lock": {"protocol": "set-nx-px", "ttl": "60s"}, "clients": {"A": turn("0s"), "B": turn("50ms", "30s")},
+                         "faults": [{"crash": "A", "at": "50ms"}, {"flush": "n1", "at": "5s"}]})
+    assert "A's key is in the way until it is removed at 5." in reason
+
+
+def test_waiter_that_sleeps_after_the_key_has_expired():
+    reason, _ = explain({"lock": {"protocol": "set-nx-px", "ttl": "6s", "retry": "3s"}, "seeds": 10,
+                         "clients": {"A": turn("0s"), "B": turn("50ms", "30s")},
+                         "faults": [{"crash": "A", "on": {"client": "A", "point": "acquired"}}]})
+    assert re.search(r"until it expires at 6.\d+ s.* After 6.\d+ s, nobody takes the lock until", reason)
+
+
 @pytest.mark.parametrize("master, lock, obstacle", [
     ({}, {"replicas": 1}, "On n1, too few replicas confirm WAIT; n2 is down."),
     ({"min_replicas_to_write": 1}, {"protocol": "set-nx-px"}, 'On n1, A\'s SET gets the error "NOREPLICAS')])
@@ -40,7 +53,7 @@ def test_missing_replica(master, lock, obstacle):
     reason, remedy = explain({"servers": {"n1": master, "n2": {"replica_of": "n1"}}, "lock": lock | {"ttl": "10s"},
                               "clients": {"A": turn("3s", "8s")}, "faults": [{"crash": "n2", "at": "1s"}]})
     assert reason.startswith(obstacle) and reason.endswith("n2 is down.")
-    assert remedy.startswith("No tested setting frees the lock in time.")
+    assert remedy.startswith("No tested setting frees the lock in time.") and "is less safe" in remedy
 
 
 def test_waiter_that_sleeps_while_the_lock_is_free():

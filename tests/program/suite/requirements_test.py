@@ -77,7 +77,7 @@ def test_fencing_comes_first_and_wait_for_the_only_replica_has_its_price():
     fencing, wait = measure(lock, "failover", status=1)["fixes"]
     assert "lock.fencing=true" in fencing["options"] and "No cell of the table gets worse" in fencing["price"]
     assert "lock.replicas=1" in wait["options"]
-    assert "-> until repaired" in wait["price"] and "Add a replica" in wait["price"]
+    assert "-> until repaired" in wait["price"]
 
 
 def test_lock_without_a_helpful_setting_is_told_to_protect_its_resource():

@@ -502,6 +502,12 @@ TEST(Contract, FaultIsToBlameOnlyIfTheWorkWouldHaveFittedIntoTheTtl) {
   EXPECT_EQ(excuse(calls.with(FaultType::pause, 100, 1'000, kA)), Excuse::long_work);
   EXPECT_EQ(excuse(calls.with(FaultType::pause, 100, 5'000, kA)), Excuse::pause);
   EXPECT_EQ(excuse(calls.with(FaultType::drift, 0, 12'000, kA, 0, -500'000)), Excuse::client_clock);
+
+  // A partition is to blame only if the holder has waited for it to end.
+  Calls cut_off = calls.with(FaultType::silence, 3'000, 11'000, kA, 1);
+  EXPECT_EQ(excuse(cut_off), Excuse::long_work);
+  cut_off.run.turns[0].accesses = {{in_ms(3'500), in_ms(11'500)}};
+  EXPECT_EQ(excuse(cut_off), Excuse::outage);
 }
 
 TEST(Contract, ReleasedLockMayStayTakenForItsMinimumHold) {

@@ -242,15 +242,6 @@ std::vector<Failure> failures_of(const TestResult& search) {
 std::string price_text(const TableFix& fix) {
   std::string cells;
   for (const Column column : kColumns) cells += worse_cells_text(fix.worse, column);
-
-  // A lock that nobody gets is safe, so say how to get it back.
-  const bool needs_replica = std::ranges::any_of(fix.worse, [](const TableRow& row) {
-    return row.regresses(Column::blocked) && row.measured.figures &&
-           row.measured.figures->blocked >= kUntilRepaired;
-  });
-  if (needs_replica && fix.may_refuse) {
-    cells += " " + replay::untested("Add a replica, so that WAIT has one to spare.");
-  }
   if (cells.empty()) cells = " No cell of the table gets worse.";
   return fix.price.empty() ? cells.substr(1) : "The price: " + fix.price + "." + cells;
 }
