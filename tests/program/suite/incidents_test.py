@@ -103,6 +103,13 @@ def test_replica_of_a_redlock_master_can_miss_the_key_of_a_bare_majority():
     assert not measure(lock, "failover")["one_holder"]
 
 
+@pytest.mark.parametrize("fencing", [True, False])
+def test_lock_may_remove_its_key_while_the_holder_waits_for_its_last_write(fencing):
+    servers = {"n1": {"sentinels": 3}, "n2": {"replica_of": "n1"}, "n3": {"replica_of": "n1"}}
+    lock = {"servers": servers, "lock": {"ttl": "3s", "fencing": fencing, "replicas": 1}, "work": "5s", "abort_on_loss": True}
+    assert measure(lock, "network delay")["tolerance"] < 0.6  # The lock's timeout.
+
+
 def test_outage_lasts_for_a_failover_even_if_the_ttl_is_short():
     servers = {"n1": {"sentinels": 3, "down_after": "4s"}, "n2": {"replica_of": "n1"}}
     row = measure({"servers": servers, "lock": {"protocol": "set-nx-px", "ttl": "1s"}, "work": "500ms"}, "outage")

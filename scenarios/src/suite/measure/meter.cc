@@ -23,6 +23,8 @@ constexpr std::uint64_t kSeedsOfRace = 8;
 // A release races with the resets of restarted masters. With five of them, it fails on a majority
 // in one run of five. Fourteen seeds find that 19 times out of 20.
 constexpr std::uint64_t kSeedsOfResets = 14;
+// These find a result that the random retries of a lock have in one run of ten, 19 times out of 20.
+constexpr std::uint64_t kSeedsOfRetries = 30;
 // The length of an election is luck, and varies by about a second: the interval of Sentinel's
 // pings, and twice the random delay of a Cluster replica. If a hold ends that close to the
 // promotion, 30 seeds find a result that one election in ten has, 19 times out of 20.
@@ -118,7 +120,10 @@ class FormMeter {
     for (const auto& [experiment, tolerance] : tried) {
       if (tolerance != figures_.tolerance) find_overlap(experiment);
     }
-    for (const auto& [experiment, tolerance] : tried) try_ordinary_tcp(experiment);
+    for (const auto& [experiment, tolerance] : tried) {
+      try_ordinary_tcp(experiment);
+      try_clean_up_during_write(experiment);
+    }
 
     const Duration short_job = std::min<Duration>(job_, stage_.short_job);
     const auto onsets = find_onsets(stage_, short_job, {stage_.waiting_rival({})});
@@ -549,6 +554,20 @@ class FormMeter {
     for (std::uint64_t i = 1; i <= kSeedsOfRace && figures_.tolerance > Duration(); ++i) {
       experiment.seed = kSeedsOfSlowTcp + i;
       try_size(experiment, figures_.tolerance);
+    }
+  }
+
+  // A lock that has lost its lease may remove its key while the holder still waits for the reply to
+  // its last write. That depends on the random times of its retries, and needs a delay that lets
+  // single requests through.
+  void try_clean_up_during_write(Experiment experiment) {
+    const FaultVariant& variant = *experiment.variant;
+    const bool races =
+        variant.delays_writes && variant.delays_replies && experiment.onset.phase == kGranted;
+    if (!races || !stage_.timeout) return;
+    const Duration size = rounded_down(*stage_.timeout - 2 * stage_.lead);
+    for (; experiment.seed <= kSeedsOfRetries && size <= figures_.tolerance; ++experiment.seed) {
+      try_size(experiment, size);
     }
   }
 
