@@ -50,7 +50,7 @@ class Attack:
         return self.rng.choice([self.work, self.work, self.rng.uniform(0, self.work), min(self.work, 0.001)])
 
     def job(self, call, work):
-        check = [] if self.lock.is_built_in else [{"check_held": "job"}]
+        check = [{"check_held": "job"}] if self.lock.aborts_on_loss and not self.lock.is_built_in else []
         return [{"acquire": "job", "wait": duration(self.patience), "on_failure": "retry"} | call, {"read": "data"},
                 {"work": duration(work)}, *check, {"write": "data", "add": 1}, {"release": "job"}]
 

@@ -131,6 +131,7 @@ class Lock:
     def __init__(self, file, work):
         settings, servers = file["lock"], file["servers"]
         self.work = work
+        self.aborts_on_loss = file.get("abort_on_loss", False)
         self.ttl = parse_duration(settings.get("ttl", "30s"))
         self.retry = parse_duration(settings.get("retry", "200ms"), self.ttl)
         self.is_driver = "driver" in settings

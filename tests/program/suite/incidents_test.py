@@ -1,7 +1,7 @@
 """Each row is the whole incident that its name says, as an operator would write it in a scenario."""
 
 import pytest
-from harness.program import holdfast, read_json, write
+from harness.program import holdfast, read, read_json, write
 from harness.tables import DURABLE, FIXED_LEASE, PLAIN, REPLICATED, measure, with_lock
 
 
@@ -108,6 +108,12 @@ def test_lock_may_remove_its_key_while_the_holder_waits_for_its_last_write(fenci
     servers = {"n1": {"sentinels": 3}, "n2": {"replica_of": "n1"}, "n3": {"replica_of": "n1"}}
     lock = {"servers": servers, "lock": {"ttl": "3s", "fencing": fencing, "replicas": 1}, "work": "5s", "abort_on_loss": True}
     assert measure(lock, "network delay")["tolerance"] < 0.6  # The lock's timeout.
+
+
+@pytest.mark.parametrize("aborts", [True, False])
+def test_only_a_job_that_stops_on_a_loss_asks_whether_it_holds_the_lock(aborts):
+    measure({"servers": DURABLE, "lock": {"driver": "redis-py", "ttl": "2s"}, "work": "1s", "abort_on_loss": aborts}, "pause")
+    assert ("check_held" in read("reports-out/test/mylock.evidence/pause.json")) == aborts
 
 
 def test_outage_lasts_for_a_failover_even_if_the_ttl_is_short():

@@ -36,6 +36,12 @@ model::Trigger for_client(model::Trigger when, const std::string& client) {
 std::vector<Step> job_steps(const Stage& stage, Duration wait, Duration length) {
   std::vector<Step> steps = stage.parts.client("A", {}, {}, length).steps;
   steps.front().wait = wait;
+
+  // A job that goes on after a loss has no reason to ask, and a fault could hold it up in that
+  // call.
+  if (!stage.parts.aborts_on_loss) {
+    std::erase_if(steps, [](const Step& step) { return step.kind == Step::Kind::check_held; });
+  }
   return steps;
 }
 
