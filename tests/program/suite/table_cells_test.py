@@ -123,4 +123,6 @@ def test_tables_side_by_side_tell_a_bare_del_from_a_correct_lock():
 
 
 def test_lock_that_refuses_callers_keeps_the_data_safe():
-    assert measure({"servers": REPLICATED, "lock": {"ttl": "2s", "replicas": 1}}, "failover")["data"] == "safe"
+    # A holder that goes on after its loss would meet a rival once the old master has returned.
+    lock = {"servers": REPLICATED, "lock": {"ttl": "2s", "replicas": 1}, "abort_on_loss": True}
+    assert measure(lock, "failover")["data"] == "safe"
