@@ -116,6 +116,15 @@ def test_only_a_job_that_stops_on_a_loss_asks_whether_it_holds_the_lock(aborts):
     assert ("check_held" in read("reports-out/test/mylock.evidence/pause.json")) == aborts
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("replicas, is_safe", [(1, False), (3, True)])
+def test_takeover_can_promote_the_replica_that_wait_did_not_cover(replicas, is_safe):
+    servers = {"n1": {}, "n2": {}, "n3": {}} | {f"r{i}": {"replica_of": "n1"} for i in range(3)}
+    lock = {"servers": servers, "cluster": {"node_timeout": "5s"}, "work": "1s",
+            "lock": {"ttl": "5s", "watchdog": False, "replicas": replicas}}
+    assert measure(lock, "failover")["forms"]["forced failover"]["one_holder"] == is_safe
+
+
 def test_outage_lasts_for_a_failover_even_if_the_ttl_is_short():
     servers = {"n1": {"sentinels": 3, "down_after": "4s"}, "n2": {"replica_of": "n1"}}
     row = measure({"servers": servers, "lock": {"protocol": "set-nx-px", "ttl": "1s"}, "work": "500ms"}, "outage")

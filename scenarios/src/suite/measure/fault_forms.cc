@@ -321,9 +321,9 @@ class Failovers {
                 {"planned failover", handovers},
                 {"hung master", {hung_master()}}};
     if (scenario_.cluster) {
-      forms.push_back(
-          {"forced failover",
-           {planned({last_replica()}, "force"), planned({last_replica()}, "takeover")}});
+      Variants forced{planned({last_replica()}, "force"), planned({last_replica()}, "takeover")};
+      for (const Hosts& some : some_replicas()) forced.push_back(takeover_after_lag(some));
+      forms.push_back({"forced failover", forced});
     }
     std::erase_if(forms, [](const FaultForm& form) { return form.variants.empty(); });
     return forms;
@@ -447,6 +447,19 @@ class Failovers {
       handover.old_master_lingers = kUntilDemoted;
     }
     return handover;
+  }
+
+  // A takeover needs no election, so it can promote a replica although another one has the key.
+  FaultVariant takeover_after_lag(const Hosts& lagging) const {
+    FaultVariant takeover = planned({lagging.front()}, "takeover");
+    takeover.for_overlap = kBeforeAcquire | kWhileHolding;
+    takeover.for_recovery = 0;
+    takeover.faults = [=, *this](const Placement& at) {
+      const model::Trigger later = delayed(at.onset.when, stage_.lead);
+      return plan::joined(incidents_.lag(lagging, {at.onset.when, kLongestLag}),
+                          incidents_.planned_failover(later, {lagging.front()}, "takeover"));
+    };
+    return takeover;
   }
 
   // Returns splits that leave the master and the `kept` replicas with the holders or the rivals.
