@@ -139,7 +139,8 @@ def test_expiry_by_the_clients_wall_clock_fails():
 @pytest.mark.long
 def test_redlock_on_fewer_servers_fails():
     def redlock(count):
-        return {"servers": {f"n{i}": {} for i in range(count)}, "lock": {"algorithm": "redlock", "ttl": "2s"}}
+        # A holder with a bare majority loses the lock with one server, so it must stop then.
+        return {"servers": {f"n{i}": {} for i in range(count)}, "lock": {"algorithm": "redlock", "ttl": "2s"}, "abort_on_loss": True}
 
     record(redlock(5))
     assert_worse(redlock(3), "minority outage", "up to 2 servers -> up to 1 server")
