@@ -1,9 +1,9 @@
-// The library version (semver.org). Before 1.0, a new minor version may break compatibility.
+// The library version (semver.org). The changelog says what stays compatible.
 #pragma once
 
 // CMake reads the version from these three lines.
 #define HOLDFAST_VERSION_MAJOR 0
-#define HOLDFAST_VERSION_MINOR 8
+#define HOLDFAST_VERSION_MINOR 9
 #define HOLDFAST_VERSION_PATCH 0
 
 // The version as one number, for use in #if. Version 1.2.3 is 1002003.
