@@ -152,11 +152,12 @@ class RealProgram(unittest.TestCase):
             self.assertEqual(search("bare-del"), first)
 
     @pytest.mark.long
-    def test_only_an_unwanted_bug_without_a_fault_is_accepted_to_finish_the_plan(self):
-        file = pathlib.Path("lock.json")
-        file.write_text(json.dumps({"servers": {"n1": {}}, "lock": {"protocol": "release-wrong-token", "ttl": "1s"}}))
-        self.assertFalse(self.program.search_past_other_bugs(file, lambda bug: True).is_complete)
-        self.assertTrue(self.program.search_past_other_bugs(file, lambda bug: False).is_complete)
+    def test_only_an_unwanted_bug_is_accepted_to_finish_the_plan(self):
+        for protocol in ("release-wrong-token", "bare-del"):  # Only the second bug needs a fault.
+            file = pathlib.Path("lock.json")
+            file.write_text(json.dumps({"servers": {"n1": {}}, "lock": {"protocol": protocol, "ttl": "1s"}}))
+            self.assertFalse(self.program.search_past_other_bugs(file, lambda bug: True).is_complete)
+            self.assertTrue(self.program.search_past_other_bugs(file, lambda bug: False).is_complete)
 
     @pytest.mark.long
     def test_written_baseline_judges_as_the_one_that_holdfast_records(self):

@@ -46,9 +46,10 @@ class Result:
     findings: list  # Without design limits.
     cpu_seconds: float  # Of the whole command, including its drivers.
     folder: pathlib.Path  # Has the reports and output.txt.
-    is_complete: bool = True  # False if a run of a search was too long, or CPU_LIMIT ended the search.
+    is_complete: bool = True  # False if a run of a search was too long, or a bug or CPU_LIMIT ended the search.
     table: list = dataclasses.field(default_factory=list)  # Of a complete search, as in findings.json.
     work: float = None  # The job of that table, in seconds.
+    is_interrupted: bool = False  # By CPU_LIMIT.
     # Only for a scenario: how many runs had all facts, and whether a client got the lock.
     runs_with_facts: int = 0
     has_grant: bool = False
@@ -85,7 +86,7 @@ class Program:
 
         searches = json.loads((folder / "test/findings.json").read_text())["searches"]
         if not searches:  # CPU_LIMIT left no time to explain the findings.
-            return Result([], seconds, folder, is_complete=False)
+            return Result([], seconds, folder, is_complete=False, is_interrupted=True)
         (search,) = searches
         if not search["tested"]:
             raise Error(f"the search tested nothing; see {folder}/output.txt")
@@ -93,18 +94,19 @@ class Program:
                             part["id"])
                     for one in search["findings"] for part in [one, *one["also"]] if part["label"] != "design limit"]
         is_complete = search["complete"] and not search["interrupted"] and search["runs"] >= (runs or 0)
-        return Result(findings, seconds, folder, is_complete, search["table"], search["work"])
+        return Result(findings, seconds, folder, is_complete, search["table"], search["work"], search["interrupted"])
 
     def search_past_other_bugs(self, file, is_wanted, identity="", environment=None):
-        """Returns the result of the planned trials. If an unwanted bug without a fault ends the test early,
-        accepts that bug and tests again, as the output advises."""
+        """Returns the result of the planned trials. If unwanted bugs end the test early,
+        accepts them and tests again, as the output advises."""
         accepted = {}
         while True:
             arguments = ["--set", "accept=" + json.dumps(accepted)] if accepted else []
             result = self.search(file, None, identity, environment, arguments)
             bugs = [one for one in result.findings if one.label == "bug"]
-            blocking = {one.id: "Another bug" for one in bugs if one.id.endswith("no fault)") and one.id not in accepted}
-            if result.is_complete or not blocking or any(map(is_wanted, bugs)):
+            blocking = {one.id: "Another bug" for one in bugs if one.id not in accepted}
+            has_ended_early = not (result.is_complete or result.is_interrupted or result.table)
+            if not has_ended_early or not blocking or any(map(is_wanted, bugs)):
                 return result
             accepted |= blocking
 
