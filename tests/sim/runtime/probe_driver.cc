@@ -439,6 +439,20 @@ string read_own_entry() {
   return name.substr(0, name.find('\n'));
 }
 
+// Reads the files from which go-zero computes the load, before and after some computation.
+string watch_load() {
+  const auto read_files = [] {
+    return read_to_end(open("/proc/stat", O_RDONLY)) +
+           read_to_end(open("/sys/fs/cgroup/cpu.stat", O_RDONLY));
+  };
+  if (!read_to_end(open(("/proc/" + to_string(getpid()) + "/cgroup").c_str(), O_RDONLY)).empty()) {
+    return "in a cgroup";
+  }
+  const string before = read_files();
+  compute();
+  return read_files() == before ? "steady" : "changed";
+}
+
 // Waits for a System V semaphore, which the runtime does not simulate.
 string wait_for_semaphore(int semaphore) {
   std::thread([semaphore] {
@@ -480,6 +494,7 @@ string experiment(const string& name, const string& argument) {
   if (name == "own-socket") return use_own_socket(argument);
   if (name == "bind") return bind_name(argument, SOCK_STREAM);
   if (name == "bind-datagram") return bind_name(argument, SOCK_DGRAM);
+  if (name == "load") return watch_load();
   if (name == "own-proc") return read_own_entry();
   if (name == "semaphore") return wait_for_semaphore(atoi(argument.c_str()));
   if (name == "segment") return attach_segment(atoi(argument.c_str()));

@@ -197,6 +197,9 @@ class Entropy(unittest.TestCase):
         self.assert_distinct([after for after, before in parts])
         self.assertEqual(len({before for after, before in parts}), 1)
 
+    def test_load_of_the_machine_is_hidden(self):
+        self.assertEqual(Supervisor(self).token("load"), "steady")
+
     def test_random_device_depends_only_on_the_seed(self):
         supervisors = [Supervisor(self, "snapshot") for _ in range(2)]
         first, second = ([one.token("random-device", seed) for seed in range(3)] for one in supervisors)
