@@ -15,16 +15,20 @@ bool asks_about_replicas(const history::Message& command) {
   return asks(command.text) || std::ranges::any_of(command.calls, asks);
 }
 
+// Returns true if the command only sets up its connection.
+bool is_handshake(const history::Message& command) {
+  const std::string_view text = command.text;
+  return text.starts_with("HELLO") || text.starts_with("AUTH") || text.starts_with("CLIENT") ||
+         text.starts_with("SELECT");
+}
+
 // Returns true if one of the processes may act on the state of a replica. Some clients open each
 // connection with INFO, only to learn that the server is ready, and then send their commands.
 bool follows_replicas(const history::History& history, const std::set<ActorId>& processes) {
   enum class Link : std::uint8_t { opening, checked, in_use };
   std::map<std::pair<ActorId, NodeId>, Link> links;
   for (const history::Message& command : history.messages) {
-    if (command.is_reply || !processes.contains(command.client) ||
-        command.text.starts_with("CLIENT")) {
-      continue;
-    }
+    if (command.is_reply || !processes.contains(command.client) || is_handshake(command)) continue;
     Link& link = links[{command.client, command.node}];
     const bool is_ready_check = link == Link::opening && command.text == "INFO";
     if (!is_ready_check && asks_about_replicas(command)) return true;
