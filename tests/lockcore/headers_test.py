@@ -28,7 +28,7 @@ def compile_with(options, source):
 
 
 def test_lock_h_includes_only_the_blocking_api():
-    headers = set(re.findall(r"holdfast/(\S+)\.h", compile_with(["-M"], "").stdout))
+    headers = set(re.findall(r"include/holdfast/(\S+)\.h", compile_with(["-M"], "").stdout))
     assert headers == {"client", "client_options", "credentials", "deployment_options", "duration", "holder", "lock",
                        "lock_error", "lock_options", "outcomes", "tls_options"}
 
