@@ -49,6 +49,7 @@ const CellEvidence& TableRow::evidence_of(Column column) const {
 
 std::vector<const CellEvidence*> TableRow::all_evidence() const {
   std::vector<const CellEvidence*> all;
+  all.reserve(evidence.size());
   for (const CellEvidence& one : evidence) all.push_back(&one);
   for (const TableRow& form : forms) {
     std::ranges::copy(form.all_evidence(), std::back_inserter(all));

@@ -101,6 +101,7 @@ auto way_of_failing(const TableRow& row) {
   const TableRow& part = row.failing_part();
   const Column column = failing_column(part);
   std::vector<std::string> fixes;
+  fixes.reserve(row.fixes.size());
   for (const TableFix& fix : row.fixes) fixes.push_back(fix.options);
 
   // Data that has lost its protection has lost it against every fault.
@@ -158,6 +159,7 @@ std::string worse_cells_text(const std::vector<TableRow>& rows, Column column) {
   }
 
   std::vector<std::string> parts;
+  parts.reserve(names_by_cell.size());
   for (const auto& [cell, names] : names_by_cell) {
     parts.push_back(fmt::format("{} ({})", report::listed(names), cell));
   }
@@ -251,6 +253,7 @@ std::string price_text(const TableFix& fix) {
 std::string remedy_text(const TableRow& row) {
   if (!row.misses_requirement() || !row.measured.figures) return "";
   std::vector<std::string> sentences;
+  sentences.reserve(row.fixes.size());
   for (const TableFix& fix : row.fixes) {
     sentences.push_back(fmt::format("{} ({}). {}", fix.advice, fix.options, price_text(fix)));
   }
@@ -307,6 +310,7 @@ std::vector<Detail> failure_details(const Table& table, const Failure& failure) 
   }
 
   std::vector<std::string> others;
+  others.reserve(failure.others.size());
   for (const TableRow* other : failure.others) others.push_back(other->name());
   if (!others.empty()) details.push_back({"likewise", report::listed(others)});
   if (row.measured.figures) details.push_back({"replay", row.replay, /*is_command=*/true});

@@ -46,8 +46,9 @@ class ProcessSenders {
     forget_calls_before(event.at);
     if (event.is(Kind::process_crashed)) calls_.clear();
     if (event.is(Kind::acquire_returned) &&
-        event.acquire_outcome() == history::AcquireOutcome::acquired)
+        event.acquire_outcome() == history::AcquireOutcome::acquired) {
       holders_.insert(event.actor);
+    }
     if (event.is(Kind::release_called)) holders_.erase(event.actor);
     may_have_leftovers_ |= event.is(Kind::call_cancelled);
     is_disturbed_ |= event.changes_topology() && !event.is(Kind::node_started);
@@ -163,8 +164,9 @@ class ProcessSenders {
 
     // The same goes for the watchdog of another caller.
     const bool has_other_holder = holders_.size() > holders_.count(prompt.caller);
-    if (has_watchdog_ && has_other_holder && !is_start && !is_typical(first, prompt.work))
+    if (has_watchdog_ && has_other_holder && !is_start && !is_typical(first, prompt.work)) {
       return {};
+    }
 
     // A call that returns without waiting for a command may have left it to a thread of its own.
     // The history has no call for the release of a nested acquire.
