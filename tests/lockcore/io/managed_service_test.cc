@@ -288,7 +288,9 @@ TEST(Twemproxy, LockWorksOnlyWithoutProbes) {
     Lock holder(first, "lock:a", options);
     Lock rival(second, "lock:a", options);
     ASSERT_TRUE(holder.try_lock_for(10s));
-    const LockResult failure = rival.acquire_for(50ms);
+    // On a busy machine, connecting through the proxy can take longer than the short wait.
+    EXPECT_FALSE(rival.try_lock());
+    const LockResult failure = rival.acquire_for(500ms);
     EXPECT_FALSE(failure);
     EXPECT_EQ(failure.code, LockErrc::taken);
     EXPECT_TRUE(holder.extend());
