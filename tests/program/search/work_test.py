@@ -1,6 +1,7 @@
 """Limits the work of typical commands. The counts do not depend on the machine.
 
 Each limit is about a tenth above its count. A commit that raises one says what the additional work buys.
+A driver's counts depend on the version of redis-py, so its limits must hold on Debian 12 and 13.
 """
 
 import os
@@ -38,7 +39,7 @@ COMMANDS = {
     "built-in lock with a TTL of an hour": ("test", on_one_server({"ttl": "1h"}, work="10m"), (2_750, 56_000_000, 0)),
     "built-in lock on Sentinel": ("test", PROTECTED, (9_000, 21_500_000, 0)),
     "lock with a bug": ("test", on_one_server({"protocol": "get-then-del", "ttl": "2s"}), (350, 60_000, 0)),
-    "driver that polls": ("test --faults=crash", polling("steady", "30s", "100ms"), (420, 156_000, 21_000)),
+    "driver that polls": ("test --faults=crash", polling("steady", "30s", "100ms"), (420, 177_000, 21_000)),
     "driver that counts its attempts": ("test --faults=crash --budget=60runs", polling("gives-up", "5s", "10ms"), (92, 128_000, 24_500)),
 }
 
