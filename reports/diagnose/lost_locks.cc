@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 #include <vector>
 
 #include "reports/check/contract/leases.h"
@@ -50,6 +51,7 @@ class LostLock {
   Diagnosis cause_of(const Loss& loss) const;
   Diagnosis expiry_despite_failover(Nanos at) const;
   bool got_no_reply() const;
+  bool unknown_sender_wrote_quorum() const;
   bool ignored_wait() const;
   bool reentered_foreign_key() const;
   Diagnosis own_removal(EventIndex index) const;
@@ -166,12 +168,13 @@ Diagnosis LostLock::cause_of(const Loss& loss) const {
     Cause cause = got_no_reply() ? Cause::granted_without_reply : Cause::granted_without_quorum;
     if (reentered_foreign_key()) cause = Cause::shared_token;
 
-    // In a shared lock, the acquire may have written the entry of another caller in its process.
+    // The acquire may have written a key or entry that counts for another caller in its process.
     const bool has_neighbour = std::ranges::any_of(record_.all_grants(), [&](const Grant& other) {
       return other.actor != holder_.actor && record_.same_process(other.actor, holder_.actor) &&
              other.section.begin <= holder_.returned.at && holder_.called.at < other.section.end;
     });
-    if (cause == Cause::granted_without_quorum && holder_.setup->is_shared() && has_neighbour) {
+    if (cause == Cause::granted_without_quorum && has_neighbour &&
+        (holder_.setup->is_shared() || unknown_sender_wrote_quorum())) {
       cause = Cause::none;
     }
     return unless_excused({cause, holder_.returned.event}, holder_.returned.at);
@@ -224,6 +227,20 @@ bool LostLock::got_no_reply() const {
   };
   return first_fault &&
          std::ranges::none_of(commands_during(record_, holder_.actor, call), is_answered);
+}
+
+// Returns true if the holder's process changed keys on a quorum of the masters during the acquire,
+// with commands whose caller is unknown. The holder may then have sent them.
+bool LostLock::unknown_sender_wrote_quorum() const {
+  std::set<history::NodeId> nodes;
+  for (EventIndex i = holder_.called.event; i < holder_.returned.event; ++i) {
+    const Event& event = record_.event(i);
+    if (event.is(Kind::command_executed) && event.changed_key() && event.actor != 0 &&
+        event.caller == 0 && record_.same_process(event.actor, holder_.actor)) {
+      nodes.insert(event.node);
+    }
+  }
+  return nodes.size() >= holder_.setup->quorum;
 }
 
 // Returns true if the last WAIT of the holder's acquire fell short.
