@@ -3,9 +3,9 @@
 import re
 
 import pytest
-from harness.locks import (assert_bug, assert_label, assert_separates, driver, explain_split_vote, flawed, home_made,
-                           judge, run, search, turn, works)
-from harness.program import LOCKS, assert_golden, read_json
+from harness.locks import (THREE_MASTERS, assert_bug, assert_label, assert_separates, driver, explain_split_vote, flawed,
+                           home_made, judge, run, search, turn, works)
+from harness.program import ANY_VERDICT, LOCKS, assert_golden, holdfast, read, read_json, write
 
 
 def test_ttl_margin_is_a_note_that_hides_nothing():  # go-zero 1.3.1
@@ -47,6 +47,18 @@ def test_equal_writes_of_two_callers_show_a_shared_token():
     bugs = run(driver("hard_to_explain", design="reenters_per_process"), clients=clients).bugs
     # With Debian 13's redis-py, the callers of both scripts are unknown, so the failed release gets no cause.
     assert bugs in ({"shared-token"}, {"shared-token", "undisturbed-hold"})
+
+
+@pytest.mark.parametrize("compares_token", [True, False])
+def test_loser_of_a_split_vote_in_one_process_may_delete_only_its_own_keys(compares_token):
+    source = read(LOCKS / "planted/redlock.py")
+    if not compares_token:
+        source = source.replace("node.eval(RELEASE, 1, key, token)", "node.delete(key)")
+    write("redlock.py", source)
+    write("case.json", {"servers": THREE_MASTERS, "lock": {"driver": "./redlock.py", "ttl": "3s"},
+                        "clients": {"A": turn(), "B": {"process": "A", "steps": turn()}}})
+    result = holdfast("run case.json --allow-exec --seeds 40 --jobs=1", status=ANY_VERDICT)
+    assert ("non-owner-write" in result.output) != compares_token
 
 
 @pytest.mark.long
