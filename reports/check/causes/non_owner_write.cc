@@ -27,6 +27,18 @@ bool is_owner_guessed(const CheckContext& context, const KeySpan& key) {
   return shares_process && !owner.records_requests && set.caller == 0 && key.token != owner.token;
 }
 
+// Returns true if the command behind a deletion counts for the key's owner and has its token. The
+// deletion itself may count for another caller that was releasing at that time.
+bool is_sent_by_owner(const CheckContext& context, EventIndex deletion, const KeySpan& key) {
+  const auto& events = context.history.events;
+  const auto command = std::find_if(events.begin() + deletion, events.end(), [](const Event& one) {
+    return one.is(Kind::command_executed);
+  });
+  return command != events.end() && command->node == events[deletion].node &&
+         command->command == events[deletion].command && command->actor != events[deletion].actor &&
+         command->actor == context.grant(key.grant).actor && command->token == key.token;
+}
+
 // Returns true if a client's write to its own key `before` came from another of its grants.
 bool own_grants_differ(const CheckContext& context, const KeyWrite& write, const KeySpan& before) {
   const Event& event = context.event(write.event);
@@ -44,7 +56,8 @@ bool own_grants_differ(const CheckContext& context, const KeyWrite& write, const
   }
 
   // A deletion counts if an unrelated grant made it before the key's own release.
-  if (event.kind != Kind::key_deleted) return false;
+  if (event.kind != Kind::key_deleted || is_sent_by_owner(context, write.event, before))
+    return false;
   const GrantIndex writer = context.timeline.find(event.actor, event.grant);
   const bool released = owner.release_sent.happened() || owner.release_called.happened();
   return writer != 0 && context.grant(writer).outer != owner.outer && (holds || !released);

@@ -61,6 +61,14 @@ def test_loser_of_a_split_vote_in_one_process_may_delete_only_its_own_keys(compa
     assert ("non-owner-write" in result.output) != compares_token
 
 
+def test_clean_up_of_an_attempt_is_not_put_down_to_the_release_of_another_caller():
+    # B's attempts and clean-ups wait at the paused n2, and one of them is sent during A's release.
+    result = run({"protocol": "redlock-wall-clock"}, servers=THREE_MASTERS,
+                 clients={"A": works("4.3s"), "B": {"process": "A", "steps": works("3s", "3.9s")}, "C": works("3s", "300ms")},
+                 faults=[{"pause": "n2", "at": "4s", "for": "3s"}, {"pause": "n3", "at": "2.04s", "for": "3s"}])
+    assert "mutual-exclusion" in result.output and "non-owner-write" not in result.output
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("reports_token", [False, True])
 def test_retry_with_the_same_token_is_no_shared_token(reports_token):  # rslock 0.2.2
