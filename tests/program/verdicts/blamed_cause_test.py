@@ -49,9 +49,12 @@ def test_equal_writes_of_two_callers_show_a_shared_token():
     assert bugs in ({"shared-token"}, {"shared-token", "undisturbed-hold"})
 
 
+@pytest.mark.parametrize("reports_token", [True, False])
 @pytest.mark.parametrize("compares_token", [True, False])
-def test_loser_of_a_split_vote_in_one_process_may_delete_only_its_own_keys(compares_token):
+def test_loser_of_a_split_vote_in_one_process_may_delete_only_its_own_keys(compares_token, reports_token):
     source = read(LOCKS / "planted/redlock.py")
+    if not reports_token:
+        source = source.replace("token=token,", "")
     if not compares_token:
         source = source.replace("node.eval(RELEASE, 1, key, token)", "node.delete(key)")
     write("redlock.py", source)

@@ -99,6 +99,7 @@ class KeyResolver {
     bool is_note = false;
     bool is_guess = false;  // Several callers in the owner's process may have written it.
     Nanos written_at = 0;
+    NodeId written_on = 0;
   };
   struct Translated {
     Event event;
@@ -451,6 +452,7 @@ class KeyResolver {
     }
     entry.timed = timed;
     entry.written_at = write.at;
+    entry.written_on = write.node;
     entry.is_guess = calls_.owner(command, Call::acquire).is_ambiguous;
     if (entry.is_guess && command.call() == Call::acquire) ambiguous_.insert(entry.lock);
     // The lease may count from a timestamp that is as old as the previous command: an EVALSHA may
@@ -688,7 +690,19 @@ class KeyResolver {
     const auto has_token = [&](EntryId id) { return entries_[id].token == acquired.token; };
     if (entries.empty() || std::ranges::any_of(entries, has_token)) return;
     if (history_.setup.claims_of(acquired.actor).records_requests) return;
-    acquired.token = entries_[entries.back()].token;
+    acquired.token = token_of_winner(entries);
+  }
+
+  // Returns the token of the likeliest entry, which is the last. If its writer is a guess, it may
+  // be the loser of a split vote. The winner's token is then the one that the most servers have.
+  TokenId token_of_winner(const std::vector<EntryId>& entries) const {
+    const Entry& likeliest = entries_[entries.back()];
+    if (!likeliest.is_guess) return likeliest.token;
+
+    std::map<TokenId, std::set<NodeId>> servers;
+    for (const EntryId id : entries) servers[entries_[id].token].insert(entries_[id].written_on);
+    const auto votes = [&](EntryId id) { return servers[entries_[id].token].size(); };
+    return entries_[std::ranges::max(entries | std::views::reverse, {}, votes)].token;
   }
 
   // Records a gap in the evidence for a key that nobody removed, if it is only a guess which caller
