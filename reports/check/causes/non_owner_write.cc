@@ -56,8 +56,9 @@ bool own_grants_differ(const CheckContext& context, const KeyWrite& write, const
   }
 
   // A deletion counts if an unrelated grant made it before the key's own release.
-  if (event.kind != Kind::key_deleted || is_sent_by_owner(context, write.event, before))
+  if (event.kind != Kind::key_deleted || is_sent_by_owner(context, write.event, before)) {
     return false;
+  }
   const GrantIndex writer = context.timeline.find(event.actor, event.grant);
   const bool released = owner.release_sent.happened() || owner.release_called.happened();
   return writer != 0 && context.grant(writer).outer != owner.outer && (holds || !released);
