@@ -66,6 +66,7 @@ struct Transcript {
     std::string line = {};  // Such as "store.py:8, from lock.py:21". Empty if it is unknown.
     bool is_wait = false;   // `line` is where the harmed caller waits.
     check::EventIndex error = check::kNoEvent;  // Set if the row shows an uncaught error.
+    bool is_fault = false;                      // An injected fault begins.
   };
   std::string note = {};  // Such as which callers share a process. May be empty.
   std::vector<Row> rows = {};
@@ -77,6 +78,7 @@ struct Blockage {
     unknown,
     idle_waiter,  // Nothing that the history shows was in the waiter's way.
     restart_delay,
+    unavailable_master,  // It is paused, cut off, or down until a restart or a failover.
     dead_master,
     server_error,
     missing_replica,
@@ -84,7 +86,7 @@ struct Blockage {
     key_of_failed_acquire,
     rejected_token,
   };
-  Kind kind = Kind::unknown;
+  Kind kind = Kind::unknown;                  // Of the longest part of the wait.
   std::string reason = {};                    // Whole sentences. Empty for Kind::unknown.
   std::string remedy = {};                    // Whole sentences. May be empty.
   check::EventIndex event = check::kNoEvent;  // What created the obstacle, if that is known.

@@ -3,6 +3,7 @@
 #   live       depends on real time, as with real servers; only such tests are retried
 #   long       is too slow for the default run
 #   long-live  is both
+#   threads, long-threads   like live and long-live, but never retried, because a race fails only now and then
 #   drivers    needs the packages of scenarios/drivers/install.sh and tests/drivers/install.sh
 if(HOLDFAST_BENCH)
   add_subdirectory(bench)
@@ -36,18 +37,18 @@ target_compile_options(holdfast_test_headers PUBLIC -O0)
 target_precompile_headers(holdfast_test_headers PUBLIC
   <gtest/gtest.h> <algorithm> <chrono> <filesystem> <functional> <map> <memory> <string> <vector>)
 
-# Builds everything that the unit and live tests need.
+# Builds everything that the unit, live and thread tests need.
 add_custom_target(holdfast_fast_tests DEPENDS holdfast holdfast_conformance_test)
 
 # holdfast_tests(FOLDER LABEL libraries... [AND folders...]
-#                [LIVE patterns...] [LONG patterns...] [LONG-LIVE patterns...])
+#                [LIVE patterns...] [LONG patterns...] [LONG-LIVE patterns...] [LONG-THREADS patterns...])
 # Builds *_test.cc of the folders into holdfast_NAME_test, where NAME is the last component of FOLDER.
 # Tests that match one of the GoogleTest patterns get that label instead of LABEL.
 #
 # Every unit instantiates the same templates, which takes about nine seconds. So a program is one
 # unity group, and small folders share a program.
 function(holdfast_tests folder label)
-  set(keywords LIVE LONG LONG-LIVE)
+  set(keywords LIVE LONG LONG-LIVE LONG-THREADS)
   cmake_parse_arguments(arg "" "" "AND;${keywords}" ${ARGN})
   cmake_path(GET folder FILENAME name)
   set(target holdfast_${name}_test)
@@ -62,7 +63,7 @@ function(holdfast_tests folder label)
   target_compile_definitions(${target} PRIVATE
     HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}" HOLDFAST_BINARY_DIR="${CMAKE_BINARY_DIR}")
   set(timeout 1800)
-  if(label MATCHES "^(unit|live)$")
+  if(label MATCHES "^(unit|live|threads)$")
     set(timeout 600)  # The slowest takes 30 s, and ten times as long on a busy machine.
     add_dependencies(holdfast_fast_tests ${target})
   endif()
@@ -98,14 +99,14 @@ endfunction()
 
 # The lock library.
 holdfast_tests(lockcore unit holdfast_sim AND lockcore/async lockcore/lock lockcore/redis)
-holdfast_tests(lockcore/io live holdfast_hiredis
-  LONG-LIVE DeadHost.* LockTimeouts.* RefusedChannels.* SentinelIncidents.* *.LockGivesUp*)
+holdfast_tests(lockcore/io threads holdfast_hiredis
+  LONG-THREADS DeadHost.* LockTimeouts.* RefusedChannels.* SentinelIncidents.* *.LockGivesUp*)
 holdfast_tests(lockcore/cluster live holdfast_live LONG-LIVE RealClusterFaults.*)
 holdfast_tests(lockcore/transports live holdfast_live)
 get_target_property(has_tls holdfast_hiredis HOLDFAST_TLS)
 if(has_tls)
   find_package(OpenSSL REQUIRED)
-  holdfast_tests(lockcore/io/tls live holdfast_hiredis OpenSSL::Crypto)
+  holdfast_tests(lockcore/io/tls threads holdfast_hiredis OpenSSL::Crypto)
   add_dependencies(holdfast_io_test holdfast_tls_test)  # tests/run.sh runs them together.
 endif()
 if(TARGET holdfast_prometheus)

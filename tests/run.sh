@@ -97,7 +97,7 @@ run_filtered() {  # ctest label, pytest markers
 part_fast() {
   build release holdfast_fast_tests
   local fast='not (long or drivers or applications)' status=0
-  [ "${#filter[@]}" -eq 0 ] || { run_filtered 'unit|live' "$fast"; return; }
+  [ "${#filter[@]}" -eq 0 ] || { run_filtered 'unit|live|threads' "$fast"; return; }
   quietly ctest --test-dir build/release --show-only  # Two ctests must not discover the tests at once.
 
   # Live tests mostly wait, so the simulated ones run beside them with a lower priority. With the lowest,
@@ -109,6 +109,7 @@ part_fast() {
       run_tests release unit && exit "$status"
     } >&3 | {
       run_pytest live "$fast and live" || status=1
+      run_tests release threads || status=1
       run_tests release live && exit "$status"
     }
   } 3>&1
@@ -126,10 +127,11 @@ part_long() {
   command -v node >/dev/null || install_missing nodejs
   command -v npm >/dev/null || install_missing npm
   build release all
-  [ "${#filter[@]}" -eq 0 ] || { run_filtered 'long|long-live' long; return; }
+  [ "${#filter[@]}" -eq 0 ] || { run_filtered 'long|long-live|long-threads' long; return; }
   local status=0
   run_tests release long --label-exclude mutants || status=1
   run_pytest long 'long and not live' || status=1
+  run_tests release long-threads || status=1
   run_tests release long-live || status=1
   run_pytest long-live 'long and live' -n 1 || status=1  # The catalogue alone keeps two cores busy.
   quietly bash scenarios/run.sh
@@ -145,7 +147,8 @@ part_sanitizers() {
   install_missing clang-19 libclang-rt-19-dev llvm-19  # llvm-19 symbolizes the reports.
   build clang-asan holdfast_fingerprints holdfast_{lockcore,io,transports,cluster,sim,reports,model}_test
   run_tests clang-asan unit -R '^(lockcore|sim|reports|model): shard'
-  run_tests clang-asan 'live|long-live' -R '^(io|transports|cluster):'
+  run_tests clang-asan 'threads|long-threads'
+  run_tests clang-asan 'live|long-live' -R '^(transports|cluster):'
 
   # GCC has miscompiled coroutines, so it repeats the code that has them. It also gets hiredis 1.x.
   local hiredis=$PWD/build/hiredis-tls
@@ -154,10 +157,11 @@ part_sanitizers() {
     -DHIREDIS_LIBRARY="$hiredis/lib/libhiredis.a"
   build gcc-asan holdfast holdfast_fingerprints holdfast_{lockcore,io}_test
   run_tests gcc-asan unit -R '^lockcore: shard'
-  run_tests gcc-asan 'live|long-live' -R '^(io|tls):|^cli: --redis'
+  run_tests gcc-asan 'threads|long-threads'
+  run_tests gcc-asan live -R '^cli: --redis'
 
   build tsan holdfast_io_test  # The other code of the lock library has no threads.
-  run_tests tsan 'live|long-live' -R '^(io|tls):'
+  run_tests tsan 'threads|long-threads'
 
   build release holdfast_fingerprints
   local variant

@@ -22,9 +22,9 @@ jobs:
       image: buildpack-deps:bookworm-scm # The archive needs a glibc that is as new as Debian 12's.
       options: --init --privileged # The test of the archive creates namespaces.
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: bash tests/run.sh --package --filter archive
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: archive-${{ matrix.runner }}
           path: build/archive
@@ -34,7 +34,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: |
           docker build -t holdfast -f scenarios/package/Containerfile .
           docker run --rm --init --cap-add SYS_PTRACE holdfast holdfast run gc-pause --world both
@@ -45,7 +45,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: archive-*
           merge-multiple: true

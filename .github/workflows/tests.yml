@@ -22,7 +22,7 @@ jobs:
       image: buildpack-deps:${{ matrix.system }}-scm # These images have git.
       options: --init --cap-add SYS_PTRACE # The simulation runtime traces drivers.
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: bash tests/run.sh --format --fast
       - uses: ./.github/actions/run
         with:
@@ -31,7 +31,7 @@ jobs:
           arguments: --seeds 100
           artifact: reports-${{ matrix.system }}-${{ matrix.runner }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: test-logs-${{ matrix.system }}-${{ matrix.runner }}
           path: build/*/*test-*.log
@@ -42,7 +42,7 @@ jobs:
     container:
       image: buildpack-deps:bookworm-scm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # The history tells which scripts are new.
       - run: git config --global --add safe.directory "$PWD"
@@ -57,10 +57,10 @@ jobs:
       image: buildpack-deps:bookworm-scm
       options: --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: bash tests/run.sh --long --filter mutants
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: test-logs-mutants
           path: build/*/*test-*.log
@@ -72,12 +72,12 @@ jobs:
       image: buildpack-deps:bookworm-scm
       options: --init --cap-add SYS_PTRACE
     steps:
-      - uses: actions/checkout@v4
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/checkout@v7
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version: stable
       - run: git config --global --add safe.directory "$PWD"

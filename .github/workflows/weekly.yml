@@ -27,21 +27,21 @@ jobs:
       image: buildpack-deps:bookworm-scm
       options: --init --privileged # Some stages create namespaces.
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # One test builds an earlier version of the lock library.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version: stable
       - uses: dtolnay/rust-toolchain@stable
       - run: git config --global --add safe.directory "$PWD"
       - run: bash tests/run.sh --${{ matrix.stage }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: test-logs-${{ matrix.stage }}
           path: build/*/*test-*.log
@@ -51,11 +51,11 @@ jobs:
     runs-on: ubuntu-latest
     container: buildpack-deps:bookworm-scm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: |
           bash scenarios/package/install.sh "$PWD/prefix"
           tar -cf prefix.tar prefix # Artifacts do not keep file permissions.
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: program
           path: prefix.tar
@@ -69,8 +69,8 @@ jobs:
     runs-on: ubuntu-latest
     container: buildpack-deps:bookworm-scm
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           name: program
       - run: |
@@ -78,7 +78,7 @@ jobs:
           bash scenarios/package/install.sh --dependencies
           prefix/bin/holdfast test scenarios/examples/locks/${{ matrix.lock }}.json \
             --budget "$BUDGET" --seed "$GITHUB_RUN_NUMBER" --shard ${{ matrix.shard }}/4 --out shards
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: shard-${{ matrix.lock }}-${{ matrix.shard }}
           path: shards
@@ -92,11 +92,11 @@ jobs:
     runs-on: ubuntu-latest
     container: buildpack-deps:bookworm-scm
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           name: program
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: shard-${{ matrix.lock }}-*
           merge-multiple: true
@@ -106,7 +106,7 @@ jobs:
           bash scenarios/package/install.sh --dependencies
           prefix/bin/holdfast merge shards --out reports-out --save-in reports-out
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: findings-${{ matrix.lock }}
           path: reports-out

@@ -290,6 +290,8 @@ class BlockedTime {
     if (length <= longest.blocked) return;
     longest.blocked = length;
     longest.blocked_from = free.begin;
+    longest.blocked_to = free.end;
+    longest.without_fault = longest_part;
     longest.blocked_at = longest_part.begin + longest_part.length() / 2;
     longest.waiter = demand.caller;
   }

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <limits>
 
+#include "reports/check/interval.h"
 #include "reports/history/event.h"
 
 namespace holdfast::check {
@@ -31,9 +32,10 @@ struct Measurement {
   // progress does not count, unless a failover got around that fault. The value is kForEver if it
   // exceeded longest_stall(), and nobody got the lock again before the run ended.
   history::Nanos blocked = 0;
-  history::Nanos blocked_from = 0;  // When that time began.
-  history::Nanos blocked_at = 0;    // The middle of its longest part without a fault in progress.
-  history::ActorId waiter = 0;      // The caller. 0 if `blocked` is 0.
+  history::Nanos blocked_from = 0, blocked_to = 0;  // When that time began and ended.
+  Interval without_fault = {};                      // Its longest part without a fault in progress.
+  history::Nanos blocked_at = 0;                    // The middle of that part.
+  history::ActorId waiter = 0;                      // The caller. 0 if `blocked` is 0.
 };
 
 }  // namespace holdfast::check

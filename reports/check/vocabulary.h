@@ -1,5 +1,35 @@
 // The words for findings: properties, causes and design limits. Each is one row in vocabulary/, and
 // everything here is generated from those rows.
+//
+// To add a property, such as "a release takes at most a second":
+//
+// 1. Add a row to properties.def, which is sorted by severity. Choose the position with care,
+//    because an `accept` entry does not cover harm that is worse than the one it names.
+//
+//      PROPERTY(quick_release, "quick-release",
+//        .meaning = "A release took over 1 s.", .harm = "a slow release")
+//
+// 2. Define its function in a new file in properties/. The rule must hold for every correct lock,
+//    so it names the conditions under which it applies, and does not inspect the faults itself.
+//    context.h and index/timeline.h show what it can read. Without `harmed`, it finds a weakness.
+//
+//      void holdfast::check::check_quick_release(CheckContext& context) {
+//        for (const GrantIndex index : context.timeline.acquired) {
+//          const Grant& grant = context.grant(index);
+//          const Interval call{grant.release_called.at, grant.release_returned.at};
+//          if (call.length() > kSecond && context.has(contract::kUndisturbed, grant, call)) {
+//            context.add_violation_of_call(index, LockCall::release, grant.release_called,
+//                                          grant.release_returned)
+//                .harmed = Property::quick_release;
+//          }
+//        }
+//        context.finish(context.timeline.acquired.empty() ? "no client acquired a lock" : "");
+//      }
+//
+// 3. Add a mistake that violates it to tests/fixtures/locks/one_mistake.py, and a test to
+//    tests/program/verdicts/properties_test.py, which runs that lock with and without the mistake.
+// 4. Run tests/support/vocabulary.py for the documentation and the schema, and
+//    holdfast_reports_test with HOLDFAST_UPDATE_GOLDEN=1 for the expected reports.
 #pragma once
 
 #include <algorithm>

@@ -35,11 +35,34 @@ EventIndex find_takeover(const Record& record, const Grant& holder, Nanos at) {
         command.at >= std::max(holder.called.at, twin->called.at) && command.at <= at;
     const bool is_of_acquire = sending_call(record, command) == LockCall::acquire;
     if (is_in_time && is_of_acquire && write.next != 0 && before.token == holder.token &&
-        before.deadline != history::kNoTtl) {
+        before.deadline != history::kNoTtl && may_have_compared(record, write.event)) {
       return write.event;
     }
   }
   return kNoEvent;
+}
+
+// Returns the holder's first renewal during `time` that changed another's key, or created one.
+std::optional<Diagnosis> find_blind_renewal(const Record& record, const Grant& holder,
+                                            check::Interval time) {
+  if (!record.history.setup.evidence.server_keys) return std::nullopt;
+  for (EventIndex i = index_after(record, time.begin); i < index_after(record, time.end); ++i) {
+    const Event& write = record.event(i);
+    if (!write.is(Kind::key_set, Kind::key_ttl_changed) ||
+        !record.same_process(write.actor, holder.actor)) {
+      continue;
+    }
+
+    // A new key may be credited to a waiter in the holder's process.
+    const bool is_of_lease = write.grant == holder.id && write.call() == history::Call::lease;
+    if (!is_of_lease && (write.token != holder.token || write.sent_at() <= holder.returned.at)) {
+      continue;
+    }
+    const StoredKey* const key = record.changed_by(i);
+    if (key == nullptr) return Diagnosis{Cause::renewal_recreates_key, i, holder.index};
+    if (is_of_lease && key->grant != holder.index) return diagnose_foreign_write(record, i);
+  }
+  return std::nullopt;
 }
 
 // Returns why the holder was not backed at `at`, or else why it had no lease then.
@@ -57,7 +80,8 @@ Diagnosis diagnose_holder(const Record& record, const Grant& holder, Nanos at) {
   // the lock has several keys and another client deleted the one that mattered.
   const auto renewal = record.renewal_at(holder, at - 1);
   if (renewal && renewal->succeeded && found.event < renewal->called.event) {
-    return {Cause::false_renewal, renewal->returned.event, holder.index};
+    return find_blind_renewal(record, holder, {renewal->called.at, renewal->returned.at})
+        .value_or(Diagnosis{Cause::false_renewal, renewal->returned.event, holder.index});
   }
   for (const check::KeyWrite& write : record.key_writes) {
     const Event& removal = record.event(write.event);
@@ -69,41 +93,11 @@ Diagnosis diagnose_holder(const Record& record, const Grant& holder, Nanos at) {
   return found;
 }
 
-// Returns the writes of a process during the acquires of both holders, if it is unknown which of
-// them sent those.
-std::vector<EventIndex> unknown_writes(const Record& record, const Grant& earlier,
-                                       const Grant& last) {
-  std::vector<EventIndex> writes;
-  if (last.returned.at - earlier.returned.at > check::kTransit) return writes;
-  for (EventIndex i = std::max(earlier.called.event, last.called.event); i < last.returned.event;
-       ++i) {
-    const Event& e = record.event(i);
-    if (e.is(Kind::key_set, Kind::key_ttl_changed) && e.caller == 0 &&
-        record.same_process(e.actor, last.actor) && record.same_process(e.actor, earlier.actor)) {
-      writes.push_back(i);
-    }
-  }
-  return writes;
-}
-
 // Returns the earliest mistake, or else the best excuse, of the holders that overlapped at `at`.
 Diagnosis diagnose_overlap(const Record& record, const std::vector<const Grant*>& holders,
                            Nanos at) {
   if (holders.size() < 2) return {};
   if (holders.front()->lock != holders.back()->lock) return {Cause::different_keys};
-
-  const Grant &earlier = *holders.end()[-2], &last = *holders.back();
-  const std::vector<EventIndex> writes = unknown_writes(record, earlier, last);
-  if (!writes.empty() && excuse_of(record, earlier, at) == Excuse::none) {
-    // Unless the lock records its attempts, its tokens may be inferred from a single write. If one
-    // server ran the same write twice, it does not matter who sent which.
-    const history::Message* const first = command_behind(record, writes.front());
-    const history::Message* const second = command_behind(record, writes.back());
-    const bool is_repeated = first != nullptr && second != nullptr && first != second &&
-                             first->node == second->node && first->text == second->text;
-    const bool is_shared = (last.records_requests || is_repeated) && last.token == earlier.token;
-    return {is_shared ? Cause::shared_token : Cause::none, last.returned.event, last.index};
-  }
 
   std::vector<Diagnosis> all;
   all.reserve(holders.size());
@@ -195,29 +189,6 @@ Diagnosis diagnose_access(const Record& record, const Finding& finding) {
     return {Cause::early_unlock};
   }
   return diagnose_unguarded_access(record, finding);
-}
-
-// Returns the holder's first renewal during `time` that changed another's key, or created one.
-std::optional<Diagnosis> find_blind_renewal(const Record& record, const Grant& holder,
-                                            check::Interval time) {
-  if (!record.history.setup.evidence.server_keys) return std::nullopt;
-  for (EventIndex i = index_after(record, time.begin); i < index_after(record, time.end); ++i) {
-    const Event& write = record.event(i);
-    if (!write.is(Kind::key_set, Kind::key_ttl_changed) ||
-        !record.same_process(write.actor, holder.actor)) {
-      continue;
-    }
-
-    // A new key may be credited to a waiter in the holder's process.
-    const bool is_of_lease = write.grant == holder.id && write.call() == history::Call::lease;
-    if (!is_of_lease && (write.token != holder.token || write.sent_at() <= holder.returned.at)) {
-      continue;
-    }
-    const StoredKey* const key = record.changed_by(i);
-    if (key == nullptr) return Diagnosis{Cause::renewal_recreates_key, i, holder.index};
-    if (is_of_lease && key->grant != holder.index) return diagnose_foreign_write(record, i);
-  }
-  return std::nullopt;
 }
 
 // Diagnoses a failed call of a holder, or a loss that it was told of. The key may still have been
@@ -414,15 +385,8 @@ bool needs_unknown_sender(const Record& record, const Diagnosis& found) {
     return record.same_process(one.client, command.actor);
   };
 
-  // An owner that is only working, and has no watchdog, sends nothing.
-  const Grant& owner = record.grants[found.grant];
-  const Nanos sent = command.sent_at();
-  const auto renewal = record.renewal_at(owner, sent);
-  const bool is_idle = !owner.watchdog && owner.returned.at < sent &&
-                       sent < owner.time_of(owner.release_called, record.end) &&
-                       (!renewal || renewal->returned.at < sent);
-  return command.caller != command.actor && (!is_idle || found.is(Cause::deleted_by_owner)) &&
-         record.same_process(command.actor, owner.actor) &&
+  return command.caller != command.actor &&
+         record.same_process(command.actor, record.grants[found.grant].actor) &&
          std::ranges::any_of(record.history.setup.callers, shares_process);
 }
 

@@ -17,14 +17,17 @@ using history::Call;
 // Returns when the command behind `write` was sent, or when a copy of the key arrived.
 Nanos sent_at(const Event& write) { return write.is_command() ? write.sent_at() : write.at; }
 
-// Returns true if the write at `index` cannot have depended on the key's value: neither it nor the
-// command before it has read one.
-bool is_blind_write(const Record& record, EventIndex index) {
-  const history::Message* const write = command_behind(record, index);
-  if (!compares_nothing(write)) return false;
-  const auto earlier = commands_during(record, write->client, {0, write->sent});
-  return earlier.empty() || !write->calls.empty() ||
-         (earlier.back()->writes && earlier.back()->calls.empty());
+// Returns the event of the command that the same call ran on the node before the write at `index`,
+// if that command has changed nothing. Otherwise returns kNoEvent.
+EventIndex look_before(const Record& record, EventIndex index) {
+  const Event& write = record.event(index);
+  for (EventIndex i = index; i-- > 0;) {
+    const Event& e = record.event(i);
+    if (!e.is(Kind::command_executed) || e.node != write.node || e.actor != write.actor) continue;
+    if (e.sent_by == history::SentBy::background && write.sent_by != e.sent_by) continue;
+    if (e.grant == write.grant && e.call() == write.call()) return e.changed_key() ? kNoEvent : i;
+  }
+  return kNoEvent;
 }
 
 // Follows the keys of one holder.
@@ -206,11 +209,17 @@ Diagnosis LostLock::cause_of(const Loss& loss) const {
 }
 
 // Returns true if a fault hit the acquire of a driver, and no server then ran a command of its
-// process whose reply could get through. A live run has no replies, so this does not read them.
+// process whose reply could get through. Only a simulation has the replies themselves.
 bool LostLock::got_no_reply() const {
   const check::Interval call{holder_.called.at, holder_.returned.at};
   const contract::Turn* const turn = find_turn(record_.contract_input, holder_);
   if (holder_.records_requests || turn == nullptr || call.empty()) return false;
+
+  const auto sent = commands_during(record_, holder_.actor, call);
+  const history::Message* const last = sent.empty() ? nullptr : sent.back();
+  if (last != nullptr && !last->failed && last->answered >= 0 && last->answered <= call.end) {
+    return false;
+  }
   const auto first_fault = contract::Conditions(record_.contract_input)
                                .of(*turn)
                                .first_lapse(contract::kServed | contract::kOpenConnections, call);
@@ -225,8 +234,7 @@ bool LostLock::got_no_reply() const {
     return command->ran >= std::max<Nanos>(0, *first_fault) && command->ran <= call.end &&
            std::ranges::none_of(record_.contract_input.faults, loses_reply);
   };
-  return first_fault &&
-         std::ranges::none_of(commands_during(record_, holder_.actor, call), is_answered);
+  return first_fault && std::ranges::none_of(sent, is_answered);
 }
 
 // Returns true if the holder's process changed keys on a quorum of the masters during the acquire,
@@ -299,7 +307,9 @@ Diagnosis LostLock::own_removal(EventIndex index) const {
   } else if (deleted.call == LockCall::renewal && record_.renewal_at(holder_, removal.at)) {
     deleted.remedy = "Never delete the key in a renewal, not even after an error.";
   }
-  return unless_excused(deleted, removal.at);
+  // The key had not expired, so a watchdog that gives up does not explain its loss.
+  const Diagnosis found = unless_excused(deleted, removal.at);
+  return found.is(Excuse::watchdog_gives_up) && !holder_.lost.happened() ? deleted : found;
 }
 
 // Diagnoses a key that expired at the time `at`. The first of six cases that applies decides.
@@ -400,6 +410,20 @@ Nanos shortfall_of(const Record& record, const Grant& holder, const KeySpan& key
   return sent_at(LostLock(record, holder).last_write(key, at)) + holder.lease - at;
 }
 
+bool may_have_compared(const Record& record, EventIndex index) {
+  const Event& write = record.event(index);
+  const StoredKey* const key = record.changed_by(index);
+  const EventIndex look = look_before(record, index);
+  if (key != nullptr && look != kNoEvent && look > key->set.event) return true;
+
+  // Only drivers have their messages in every run, and a cause must not depend on what was
+  // recorded.
+  if (!record.history.setup.drivers.empty()) {
+    return !compares_nothing(command_behind(record, index));
+  }
+  return look == kNoEvent && !(write.is(Kind::key_set) && write.call() == Call::acquire);
+}
+
 Diagnosis diagnose_foreign_write(const Record& record, EventIndex index) {
   const Event& write = record.event(index);
   HOLDFAST_CHECK(write.is_command() && write.changes_key());
@@ -428,10 +452,7 @@ Diagnosis diagnose_foreign_write(const Record& record, EventIndex index) {
            key.setter != 0 && record.same_process(key.setter, write.actor) &&
            record.grants[key.grant].outer != record.grants[owner].outer;
   };
-  // is_blind_write() needs the recorded messages, which only drivers have in every run. Skip it for
-  // other locks, so that the name of the cause does not depend on what was recorded.
-  const bool is_blind = !record.history.setup.drivers.empty() && is_blind_write(record, index);
-  if (victim != nullptr && victim->token != 0 && !is_blind) {
+  if (victim != nullptr && victim->token != 0 && may_have_compared(record, index)) {
     const Grant& writer = record.grants[record.find(write.actor, write.grant)];
     const bool reported_it = writer.token == victim->token && writer.index != owner;
     if (reported_it || std::ranges::any_of(record.keys, has_same_token)) {

@@ -28,6 +28,10 @@ Diagnosis diagnose_expiry(const Record& record, const Grant& holder, const KeySp
 history::Nanos shortfall_of(const Record& record, const Grant& holder, const KeySpan& key,
                             history::Nanos at);
 
+// Returns false if the write at `index` cannot have depended on the value of the key that it
+// changed. Another token would then have made no difference.
+bool may_have_compared(const Record& record, EventIndex index);
+
 // Returns why the command at `index` changed a key of another grant.
 Diagnosis diagnose_foreign_write(const Record& record, EventIndex index);
 

@@ -20,15 +20,34 @@ bool is_lock_command(const Record& record, const Message& message) {
 }
 
 bool compares_nothing(const Message* write) {
-  constexpr auto kBlind = std::to_array<std::string_view>(
-      {"DEL", "UNLINK", "SET", "EXPIRE", "PEXPIRE", "EXISTS", "TTL", "PTTL", "PUBLISH"});
+  constexpr auto kBlind =
+      std::to_array<std::string_view>({"DEL", "UNLINK", "SET", "SETEX", "PSETEX", "GETSET", "INCR",
+                                       "INCRBY", "DECR", "DECRBY", "EXPIRE", "PEXPIRE", "EXPIREAT",
+                                       "PEXPIREAT", "PERSIST", "EXISTS", "TTL", "PTTL", "PUBLISH"});
   const auto is_blind = [&](const std::string& call) {
     return std::ranges::count(kBlind, call.substr(0, call.find(' '))) > 0 &&
            call.find(" IFEQ ") == call.npos;
   };
   if (write == nullptr) return false;
-  return name_of(*write) == "script" ? std::ranges::all_of(write->calls, is_blind)
-                                     : is_blind(write->text);
+  return write->calls.empty() ? is_blind(write->text) : std::ranges::all_of(write->calls, is_blind);
+}
+
+bool spares_own_key(const Record& record, const Message& command) {
+  using enum history::SentBy;
+  const history::Sender& sender = command.sender;
+  const bool compares = !command.calls.empty() || command.text.find(" IFEQ ") != std::string::npos;
+  const bool is_upkeep =
+      sender.work == release || sender.work == extend || sender.work == background;
+  if (!compares || !is_upkeep || command.failed || command.ran < 0 || !command.changes.empty()) {
+    return false;
+  }
+
+  const EventIndex index = index_after(record, command.ran);
+  return std::ranges::any_of(record.all_grants(), [&](const Grant& grant) {
+    const bool is_senders =
+        sender.grant == 0 ? sender.caller == grant.actor : sender.grant == grant.id;
+    return is_senders && grant.acquired && record.own_key_at(command.node, grant, index) != nullptr;
+  });
 }
 
 bool has_caused(const Message& command, const Event& e) {

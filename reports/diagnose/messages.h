@@ -14,6 +14,8 @@ bool is_lock_command(const Record& record, const history::Message& message);
 bool is_housekeeping(const history::Message& command);  // Such as AUTH or MULTI.
 // Returns true if the server ran the write, which may be null, without looking at any value.
 bool compares_nothing(const history::Message* write);
+// Returns true if a holder's release or renewal has looked at its own key, and changed nothing.
+bool spares_own_key(const Record& record, const history::Message& command);
 bool has_caused(const history::Message& command, const Event& e);
 
 // Returns all commands for which is_lock_command() is true, in the order of their sending.

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 #include <map>
+#include <numeric>
+#include <set>
 
 #include "reports/check/record/effects.h"
 #include "reports/check/thresholds.h"
@@ -19,8 +21,15 @@ using Obstacle = Blockage;
 
 class BlockedWaiter {
  public:
-  BlockedWaiter(const Record& record, const Grant& call, const check::Measurement& measured)
-      : record_(record), call_(call), from_(measured.blocked_from), at_(measured.blocked_at) {}
+  // Describes the middle of `part`, which is a part of the blocked time.
+  BlockedWaiter(const Record& record, const Grant& call, const check::Measurement& measured,
+                check::Interval part)
+      : record_(record),
+        call_(call),
+        part_(part),
+        from_(measured.blocked_from),
+        to_(measured.blocked_to),
+        at_(std::midpoint(part.begin, part.end)) {}
 
   Blockage blockage() const {
     if (const auto rejected = rejected_job()) return *rejected;
@@ -34,9 +43,7 @@ class BlockedWaiter {
         obstacles[server.node] = error_reply(server.node).value_or(Obstacle());
       }
     }
-    Blockage all = summary_of(obstacles);
-    if (all.kind == key || all.kind == key_of_failed_acquire) all.reason += late_waiter_sentence();
-    return all;
+    return summary_of(obstacles);
   }
 
  private:
@@ -59,24 +66,6 @@ class BlockedWaiter {
           fmt::format("{}On {}, {}.", all.reason.empty() ? "" : " ", listed(names), reason);
     }
     return all;
-  }
-
-  // Names the wait that followed the last key, if it is a large part of the blocked time.
-  std::string late_waiter_sentence() const {
-    Nanos gone = at_, granted = record_.end;
-    for (const NodeId node : masters_) {
-      for (const StoredKey* one : record_.keys_at(node, call_.resource, index_)) {
-        gone = std::max(gone, one->removed.at);
-      }
-    }
-    for (const Grant& grant : record_.all_grants()) {
-      const bool is_next =
-          grant.acquired && grant.resource == call_.resource && grant.returned.at > at_;
-      if (is_next) granted = std::min(granted, grant.returned.at);
-    }
-    if (granted == record_.end || granted - gone <= (granted - from_) / 4) return "";
-    return fmt::format(" After {}, nobody takes the lock until {}.", seconds(gone),
-                       seconds(granted));
   }
 
   std::optional<Blockage> rejected_job() const {
@@ -109,8 +98,14 @@ class BlockedWaiter {
                              : owner.time_of(owner.returned, at_) < at_;
     });
     if (left != keys.end()) return leftover_key(**left);
+    if (is_active(record_, {Kind::node_paused, 0, node}, index_)) {
+      return {unavailable_master, "Redis is paused"};
+    }
+    if (is_active(record_, {Kind::link_down, call_.actor, node}, index_)) {
+      return {unavailable_master, "Redis is cut off from " + waiter_};
+    }
     if (const auto error = error_reply(node)) return *error;
-    if (const auto wait = failed_wait(node)) return *wait;
+    if (const auto wait = failed_wait(node, /*is_under_way=*/!keys.empty())) return *wait;
 
     const EventIndex started = record_.previous({Kind::node_started, 0, node}, index_);
     const Nanos delay = call_.setup->restart_delay;
@@ -127,7 +122,7 @@ class BlockedWaiter {
     std::string reason = "Redis is down";
     const auto& servers = record_.history.setup.nodes;
     if (std::ranges::count(servers, node, &history::NodeSetup::replica_of) > 0) {
-      reason += fmt::format(", and no replica has taken over by {}", seconds(at_));
+      reason += ", and no replica has taken over";
 
       // Sentinels are the nodes that store nothing.
       std::vector<std::string> dead;
@@ -138,7 +133,13 @@ class BlockedWaiter {
       }
       if (!dead.empty()) reason += "; Sentinel lacks " + listed(dead);
     }
-    return {dead_master, reason, {}, record_.previous({Kind::node_crashed, 0, node}, index_)};
+    const EventIndex end = index_after(record_, to_);
+    const bool lasts = contains(record_.masters(*call_.setup, end), node) &&
+                       is_active(record_, {Kind::node_crashed, 0, node}, end);
+    return {lasts ? dead_master : unavailable_master,
+            reason,
+            {},
+            record_.previous({Kind::node_crashed, 0, node}, index_)};
   }
 
   Obstacle leftover_key(const StoredKey& stored) const {
@@ -180,9 +181,14 @@ class BlockedWaiter {
   }
 
   std::optional<Obstacle> error_reply(NodeId node) const {
+    const EventIndex changed = record_.previous({Kind::node_impaired, 0, node}, index_);
+    std::set<std::string> accepted;  // An earlier error for these commands is over.
     for (const history::Message* command : commands_ | std::views::reverse) {
+      if (changed != kNoEvent && command->ran >= 0 && command->ran < record_.event(changed).at) {
+        break;
+      }
       if (command->node != node || command->reply.starts_with("NOSCRIPT")) continue;
-      if (command->failed) {
+      if (command->failed && !accepted.contains(name_of(*command) + command->script)) {
         const bool lacks_replica =
             command->reply.starts_with("NOREPLICAS") && !lost_replicas_clause(node).empty();
         return Obstacle{lacks_replica ? missing_replica : server_error,
@@ -190,12 +196,21 @@ class BlockedWaiter {
                                     command->reply, lost_replicas_clause(node))};
       }
       if (command->writes) break;
+      accepted.insert(name_of(*command) + command->script);
     }
     return std::nullopt;
   }
 
-  std::optional<Obstacle> failed_wait(NodeId node) const {
-    for (EventIndex i = index_; i > 0 && record_.event(i - 1).at >= from_; --i) {
+  // Looks at the WAIT of an attempt that is under way, or else at the last one.
+  std::optional<Obstacle> failed_wait(NodeId node, bool is_under_way) const {
+    const auto later = std::span(record_.history.events).subspan(index_);
+    const auto next = std::ranges::find(later, Kind::wait_returned, &Event::kind);
+    EventIndex end = index_;
+    if (is_under_way && next != later.end()) {
+      end += static_cast<EventIndex>(next - later.begin()) + 1;
+    }
+
+    for (EventIndex i = end; i > 0 && record_.event(i - 1).at >= from_; --i) {
       const Event& wait = record_.event(i - 1);
       if (!wait.is(Kind::wait_returned) || wait.node != node) continue;
       if (wait.replicated()) break;
@@ -231,15 +246,19 @@ class BlockedWaiter {
   }
 
   Obstacle on_free_master(NodeId node) const {
-    if (!record_.history.setup.evidence.server_keys || record_.history.messages.empty()) return {};
-    const auto newest_first = commands_ | std::views::reverse;
+    const std::vector<history::Message>& log = record_.history.messages;
+    if (!record_.history.setup.evidence.server_keys || log.empty()) return {};
+    const bool is_cut_off = log.size() >= history::kMostMessages && log.back().sent < part_.end;
+    if (is_cut_off || log.front().sent > at_) return {};
+    // The attempt that ends the wait does not count.
+    const auto sent =
+        commands_during(record_, call_.actor, {part_.begin + 1, part_.end - check::kTransit});
+    const auto newest_first = sent | std::views::reverse;
     const auto last = std::ranges::find(newest_first, node, &history::Message::node);
-    const std::string asked =
-        last == newest_first.end()
-            ? fmt::format("has sent no command there since {}", seconds(from_))
-            : fmt::format("last sent a command there at {}", seconds((*last)->sent));
-    return {idle_waiter,
-            fmt::format("the lock has no key at {}, and {} {}", seconds(at_), waiter_, asked)};
+    const std::string asked = last == newest_first.end()
+                                  ? "sends no command there"
+                                  : "sends its last command there at " + seconds((*last)->sent);
+    return {idle_waiter, fmt::format("no key is in the way, and {} {}", waiter_, asked)};
   }
 
   bool has_asked_a_master() const {
@@ -266,7 +285,8 @@ class BlockedWaiter {
 
   const Record& record_;
   const Grant& call_;  // The waiter's latest acquire at `at_`.
-  const Nanos from_, at_;
+  const check::Interval part_;
+  const Nanos from_, to_, at_;
   const EventIndex index_ = index_after(record_, at_);
   const std::string waiter_ = record_.actor(call_.actor);
   const std::vector<NodeId> masters_ = record_.masters(*call_.setup, index_);
@@ -274,17 +294,71 @@ class BlockedWaiter {
       commands_during(record_, call_.actor, {from_, at_});
 };
 
+// Divides the blocked time wherever a server, a link or a lasting key changes. Leaves out parts of
+// less than 2 % of both the whole and the counted time, such as the round trips of a failover.
+std::vector<check::Interval> parts_of(const Record& record, const check::Measurement& measured) {
+  const check::Interval wait{measured.blocked_from, measured.blocked_to};
+  const Nanos shortest = wait.length() / 50 + 1;
+  std::set<Nanos> edges{wait.end};
+  for (const Event& e : record.history.events) {
+    if (e.changes_topology() && !e.is(Kind::connection_lost)) edges.insert(e.at);
+    if (e.is(Kind::node_started)) edges.insert(e.at + record.history.setup.locks[0].restart_delay);
+  }
+  for (const StoredKey& key : record.keys) {
+    if (key.removed.at - key.set.at >= shortest) edges.insert({key.set.at, key.removed.at});
+  }
+
+  std::vector<check::Interval> parts;
+  Nanos begin = wait.begin;
+  for (auto edge = edges.upper_bound(begin); begin < wait.end; begin = *edge++) {
+    const Nanos counted = check::intersection({begin, *edge}, measured.without_fault).length();
+    if (*edge - begin >= shortest || counted > measured.without_fault.length() / 50) {
+      parts.push_back({begin, *edge});
+    }
+  }
+  return parts.empty() ? std::vector{measured.without_fault} : parts;
+}
+
+Blockage blockage_during(const Record& record, const check::Measurement& measured,
+                         check::Interval part) {
+  for (const Grant& call : record.all_grants() | std::views::reverse) {
+    const bool is_made =
+        call.called.happened() && call.called.at <= std::midpoint(part.begin, part.end);
+    if (is_made && call.actor == measured.waiter) {
+      return BlockedWaiter(record, call, measured, part).blockage();
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 Blockage find_blockage(const Record& record, const check::Measurement& measured) {
   HOLDFAST_CHECK(measured.waiter != 0);
-  for (const Grant& call : record.all_grants() | std::views::reverse) {
-    const bool is_made = call.called.happened() && call.called.at <= measured.blocked_at;
-    if (is_made && call.actor == measured.waiter) {
-      return BlockedWaiter(record, call, measured).blockage();
+  std::vector<std::pair<check::Interval, Blockage>> parts;
+  for (const check::Interval time : parts_of(record, measured)) {
+    Blockage found = blockage_during(record, measured, time);
+    if (!parts.empty() && parts.back().second.reason == found.reason) {
+      parts.back().first.end = time.end;
+    } else {
+      parts.emplace_back(time, std::move(found));
     }
   }
-  return {};
+
+  // The time of a fault does not count, so no advice is about it.
+  Blockage longest = std::ranges::max(parts, {}, [&](const auto& part) {
+                       return check::intersection(part.first, measured.without_fault).length();
+                     }).second;
+  if (parts.size() == 1) return longest;
+
+  std::vector<std::string> reasons;
+  for (const auto& [time, one] : parts) {
+    if (one.kind == Blockage::Kind::unknown) continue;
+    reasons.push_back(
+        fmt::format("From {} to {}: {}", seconds(time.begin), seconds(time.end), one.reason));
+  }
+  longest.reason = fmt::to_string(fmt::join(reasons, " "));
+  return longest;
 }
 
 }  // namespace holdfast::report

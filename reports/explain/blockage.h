@@ -6,7 +6,8 @@
 
 namespace holdfast::report {
 
-// Describes the obstacles at measured.blocked_at, without a remedy. `measured` must have a waiter.
+// Describes the obstacles in each part of the blocked time, without a remedy. `measured` must have
+// a waiter.
 Blockage find_blockage(const Record& record, const check::Measurement& measured);
 
 }  // namespace holdfast::report

@@ -199,13 +199,8 @@ void Chain::add_effects(const std::vector<EventIndex>& effects, int weight, std:
     rely_on(effects.front());
     return add_effect(effects.front(), weight);
   }
-  add_caused_by(faults, effects.front(), weight, std::move(text));
-}
-
-void Chain::add_caused_by(const std::set<std::uint32_t>& faults, EventIndex event, int weight,
-                          std::string text) {
   relied_on_.insert(faults.begin(), faults.end());
-  Step step{event, weight, std::move(text), faults, true};
+  Step step{effects.front(), weight, std::move(text), faults, true};
   std::erase_if(step.faults, [this](std::uint32_t fault) { return is_redundant(fault); });
   add(std::move(step));
 }
@@ -219,10 +214,17 @@ bool Chain::is_unnecessary(EventIndex effect) const {
          (redundant_faults_ && std::ranges::binary_search(redundant_faults_->clocks, effect));
 }
 
-void Chain::dismiss(EventIndex effect) {
-  if (redundant_faults_) return;  // Replay results take precedence over this heuristic.
-  if (const std::uint32_t fault = fault_behind(record_, effect); fault != 0) {
-    dismissed_.insert(fault);
+void Chain::add_faults(const std::vector<history::ActorId>& clients, EventIndex end) {
+  for (EventIndex i = 0; i < end && i < record_.history.events.size(); ++i) {
+    const Event& e = record_.event(i);
+    const bool is_reset = e.is(Kind::connection_lost) && fault_behind(record_, i) != 0;
+    if ((!is_effect(e) && !is_reset) || e.is(Kind::node_promoted)) continue;
+
+    // A server's or an initial clock error that the diagnosis blames has its step already.
+    const bool is_unproven = (e.changes_clock() && (e.node != 0 || e.at == 0)) ||
+                             (are_servers_spared_ && record_.stores_locks(e.node));
+    const bool is_involved = e.actor == 0 ? e.node != 0 : contains(clients, e.actor);
+    if (is_involved && (redundant_faults_ || !is_unproven)) add_effect(i, weight::kIndirect);
   }
 }
 
@@ -250,8 +252,11 @@ void Chain::add_remaining_faults(EventIndex violation, EventIndex end) {
     // Removing a recurring fault shifts the whole run, so a replay does not prove it necessary.
     const EventIndex fired = events.front();
     const bool necessary = replayed && !is_redundant(fault) && events.size() == 1;
-    if (necessary && fired < violation) {
-      Step step{fired, weight::kUnexplainedFault, describe(record_, record_.event(fired)), {fault}};
+    // A fault between two servers has no other event that add_faults() could show.
+    const Event& e = record_.event(fired);
+    const bool is_unrefuted = !replayed && !are_servers_spared_ && e.actor == 0 && e.peer() != 0;
+    if ((necessary || is_unrefuted) && fired < violation) {
+      Step step{fired, weight::kUnexplainedFault, describe(record_, e), {fault}};
       step.targets.push_back(fmt::format("F{}", fault));
       add(std::move(step));
     } else {

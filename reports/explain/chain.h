@@ -51,11 +51,11 @@ class Chain {
   void add_effect(EventIndex effect, int weight);
   // Adds one step for several effects, at the time of the first.
   void add_effects(const std::vector<EventIndex>& effects, int weight, std::string text);
-  // Adds a step that is attributed to the given faults.
-  void add_caused_by(const std::set<std::uint32_t>& faults, EventIndex event, int weight,
-                     std::string text);
-  // Marks the fault behind `effect` as irrelevant, so that it is listed under "other faults".
-  void dismiss(EventIndex effect);
+  // Adds what the faults did to the servers and to `clients` before the event `end`. No rule
+  // guesses which of them mattered: only a replay can show that one is not needed.
+  void add_faults(const std::vector<history::ActorId>& clients, EventIndex end);
+  // Notes that a key has lasted for its whole TTL without any renewal, which no server can change.
+  void spare_servers() { are_servers_spared_ = true; }
   // Notes that some text blames `effect`, so that its fault is never called unnecessary.
   void rely_on(EventIndex effect);
   // Returns true if a replay reproduced the violation without the cause of `effect`.
@@ -107,6 +107,7 @@ class Chain {
   std::set<std::uint32_t> dismissed_;  // The faults to list separately, unless a step names them.
   std::set<std::uint32_t> relied_on_;  // The faults that some text blames.
   EventIndex decisive_ = kNoEvent;
+  bool are_servers_spared_ = false;
 };
 
 }  // namespace holdfast::report

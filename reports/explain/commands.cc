@@ -56,6 +56,11 @@ const Message* blamed_command(const Record& record, const check::Finding& findin
 
   const Grant& holder = record.grants[finding.grant];
   const bool has_event = finding.event != kNoEvent;
+  if (finding.is(key_left_behind) && finding.call == LockCall::release) {
+    const Message* const last =
+        last_command(record, holder, finding.harmed_at(), {SentBy::release});
+    return last != nullptr && spares_own_key(record, *last) ? last : nullptr;
+  }
   if (finding.is(short_ttl)) {
     const StoredKey* const expired = has_event ? record.changed_by(finding.event) : nullptr;
     const check::KeySpanIndex span = expired != nullptr ? expired->last_span : holder.last_key;
@@ -124,10 +129,18 @@ std::string triggering_command(const Record& record, const Event& hit, bool afte
     return fmt::format("process sends \"{}\" to {}", text, record.node(found->node));
   }
   const bool has_call = found->sender.caller == hit.actor && found->sender.is_call();
-  return fmt::format("{} sends {}", has_call ? name(found->sender.work) : "process",
-                     name_of(*found) == "script"
-                         ? "a script"
-                         : text.substr(0, text.find(' ', text.find(' ') + 1)));
+  const auto phrase = [](const Message& one) {
+    return name_of(one) == "script"
+               ? "a script"
+               : one.text.substr(0, one.text.find(' ', one.text.find(' ') + 1));
+  };
+  const auto times = std::count_if(record.history.messages.data(), found + 1, [&](const auto& one) {
+    return one.client == found->client && !one.is_reply && !one.reply.starts_with("NOSCRIPT") &&
+           one.node == found->node && one.sender.work == found->sender.work &&
+           one.sender.caller == found->sender.caller && phrase(one) == phrase(*found);
+  });
+  return fmt::format("{} sends {}{}", has_call ? name(found->sender.work) : "process",
+                     phrase(*found), times > 1 ? fmt::format(" {} times", times) : "");
 }
 
 }  // namespace holdfast::report

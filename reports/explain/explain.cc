@@ -5,11 +5,11 @@
 
 #include <utility>
 
+#include "reports/check/record/effects.h"
 #include "reports/check/record/record.h"
 #include "reports/diagnose/diagnose.h"
 #include "reports/explain/blockage.h"
 #include "reports/explain/commands.h"
-#include "reports/explain/effect_steps.h"
 #include "reports/explain/explainers.h"
 #include "reports/explain/harm.h"
 #include "reports/explain/text.h"
@@ -38,6 +38,12 @@ Chain trace_violation(const Record& record, const Finding& finding,
   const Explainer entry = explainer(finding.check);
   for (const Tracer trace : entry.tracers) trace(chain, record, finding);
 
+  const EventIndex violation = index_after(record, finding.overlap.begin);
+  chain.add_faults(
+      {finding.first_actor, finding.second_actor, record.grants[finding.grant].actor,
+       finding.event == kNoEvent ? finding.first_actor : record.event(finding.event).actor},
+      entry.is_overlap ? violation : violation_index(record, finding));
+
   // Add the checker's evidence. The last event is usually the violation itself, and the others are
   // fillers. Accesses matter more, except where the tracers of an overlap have chosen them already.
   for (const EventIndex index : finding.events) {
@@ -46,13 +52,10 @@ Chain trace_violation(const Record& record, const Finding& finding,
     if (e.is(Kind::access_executed) && !entry.is_overlap) weight = weight::kAccess;
     if (index == finding.events.back()) weight = entry.last_event_weight;
     chain.add(index, weight);
-    // If the event is itself the effect of a fault, this names the fault.
-    add_effects(chain, record,
-                {.actors = {e.actor}, .nodes = {e.node}, .from = index, .to = index + 1}, weight);
+    if (is_effect(e)) chain.add_effect(index, weight);  // This names the fault.
   }
 
   // Add the errors that the first grant ran into before the violation. They are stored as notes.
-  const EventIndex violation = index_after(record, finding.overlap.begin);
   for (EventIndex i = first_call; i < violation; ++i) {
     const Event& e = record.event(i);
     if (e.note != 0 && e.grant == finding.first_grant) chain.add(i, weight::kAcquire);
@@ -99,8 +102,7 @@ void add_also(const Record& record, const check::CheckResult& check_result, Chai
 
     // The replays were made for the main violation, so their results do not apply to this one.
     const Finding finding = diagnose(record, worst_finding(check_result, check));
-    const Chain other = trace_violation(record, finding, std::nullopt);
-    const Chain::Result steps = other.build();
+    const Chain::Result steps = trace_violation(record, finding, std::nullopt).build();
 
     // If both have the same cause, prefer the main chain's text, which replays have confirmed.
     const bool same_cause = steps.decisive.event == main_cause.event;
@@ -112,9 +114,7 @@ void add_also(const Record& record, const check::CheckResult& check_result, Chai
       explanation.transcript = transcribe(record, &finding, faulty_command(record, finding));
     }
 
-    // Keep the main chain from calling the faults of this violation unnecessary.
-    if (same_cause) continue;
-    for (const CausalStep& step : steps.causes) chain.rely_on(step.event);
+    chain.rely_on(explanation.also.back().cause.event);
   }
 }
 
@@ -184,6 +184,8 @@ Explanation explain(const history::History& history, const check::CheckResult& c
   add_also(record, check_result, chain, explanation);
   Chain::Result result = chain.build();
   explanation.causes = std::move(result.causes);
+  const ValueNames names(record);
+  for (CausalStep& step : explanation.causes) step.text = names.in(step.text);
   explanation.other_faults = std::move(result.other_faults);
   return explanation;
 }

@@ -6,7 +6,6 @@
 #include <map>
 
 #include "reports/diagnose/messages.h"
-#include "reports/explain/effect_steps.h"
 #include "reports/explain/key_loss.h"
 #include "reports/explain/late_writes.h"
 #include "reports/explain/leftover_keys.h"
@@ -189,7 +188,7 @@ Summary summarize_key_lost(const Record& record, const Finding& finding) {
 }
 
 // Explains why the masters lacked the holder's key when the violation began. Adds the acquire, the
-// loss of the key, the faults on the holder, and its last successful renewal.
+// loss of the key, and the last successful renewal.
 void trace_lost_quorum(Chain& chain, const Record& record, const Finding& finding) {
   const Grant* grant = record.grant(finding.first_grant);
   if (grant == nullptr) return;
@@ -197,9 +196,6 @@ void trace_lost_quorum(Chain& chain, const Record& record, const Finding& findin
   const EventIndex violation = index_after(record, finding.overlap.begin);
   add_acquired(chain, record, *grant, weight::kAcquire);
   add_key_loss(chain, record, *grant, record.masters(*grant->setup, violation), violation);
-  add_effects(chain, record,
-              {.actors = {grant->actor}, .from = grant->called.event, .to = violation},
-              weight::kIndirect);
   if (grant->renewed.event < violation) chain.add(grant->renewed.event, weight::kContext);
 }
 

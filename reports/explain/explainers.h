@@ -23,7 +23,7 @@ struct Explainer {
   Summary (*summarize)(const Record&, const check::Finding&) = nullptr;
   std::vector<Tracer> tracers = {};
   HighlightedLanes lanes = {};
-  std::string_view label = {};  // The label in the picture. Defaults to the check's name.
+  std::string_view label = {};  // The label in the picture. Defaults to the check's harm.
   bool is_overlap = false;      // The finding is about several holders, or one that lost its key.
   int last_event_weight = weight::kViolation;  // The weight of the finding's last event.
 };

@@ -1,4 +1,4 @@
-// Explains failovers: why a replica was promoted, and why it lacked a key or a renewal.
+// Explains failovers: which replica was promoted, and why it lacked a key or a renewal.
 #pragma once
 
 #include <string>
@@ -13,13 +13,11 @@ namespace holdfast::report {
 // Returns true if Setup::nodes does not list the node, which makes it a Sentinel.
 bool is_sentinel(const Record& record, history::NodeId node);
 
-// Adds a promotion and its reason, which is either a fault or a partition between the Sentinels and
-// the master. A non-empty `text` replaces the event's standard description.
+// Adds a promotion, and its fault if it has one. A `text` replaces the standard description.
 void add_promotion(Chain& chain, const Record& record, EventIndex promoted, int weight,
-                   std::string text = "");
+                   const std::string& text = "");
 
-// Adds the last failover to each of `nodes` before `index`, including the old master's failure and
-// any stalled replication.
+// Adds the last failover to each of `nodes` before `index`.
 void add_failover(Chain& chain, const Record& record, const std::vector<history::NodeId>& nodes,
                   EventIndex index);
 
@@ -27,17 +25,8 @@ void add_failover(Chain& chain, const Record& record, const std::vector<history:
 // for example, when Sentinel reverts a manual promotion.
 void add_demotions(Chain& chain, const Record& record, const Grant& grant, EventIndex index);
 
-// Returns the partitions between `client` and Sentinels that are still active at `index`.
-std::vector<EventIndex> sentinel_partitions(const Record& record, history::ActorId client,
-                                            EventIndex index);
-// Adds those partitions to the chain as one step.
+// Adds one step for the Sentinels that `client` cannot reach at `index`, if there are any.
 void add_sentinel_partitions(Chain& chain, const Record& record, history::ActorId client,
                              EventIndex index);
-
-// Returns the effects, active at `end`, that left too few replicas to acknowledge the grant's
-// renewals. The result is empty if enough replicas were available or the lock does not use WAIT.
-std::vector<EventIndex> replica_outages(const Record& record, const Grant& grant,
-                                        const std::vector<history::NodeId>& masters,
-                                        EventIndex end);
 
 }  // namespace holdfast::report

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "reports/check/thresholds.h"
 #include "reports/text/plain_text.h"
 
 namespace holdfast::report {
@@ -28,8 +29,10 @@ std::string what_happened(const std::vector<check::Check>& violated, bool is_sem
 
 std::string what_happened(const ViolationRun& run) {
   if (run.explanation.blockage) return "a blocked lock";
-  std::vector<check::Check> violated{run.explanation.finding.check};
-  for (const Explanation::Also& also : run.explanation.also) violated.push_back(also.check);
+  std::vector<check::Check> violated;
+  for (const check::Check one : check::kBySeverity) {
+    if (run.check_result[one].state == check::State::violated) violated.push_back(one);
+  }
   return what_happened(violated, is_semaphore(run));
 }
 
@@ -57,13 +60,8 @@ std::string blocked_sentence(const history::History& history, const check::Measu
                                  : "for " + blocked_text(measured.blocked);
 
   // The figure is then shorter than the wait that the timeline shows.
-  const auto ends_meanwhile = [&](const history::Event& e) {
-    return e.is(history::Kind::fault_ended) && measured.blocked_from < e.at &&
-           e.at < measured.blocked_at;
-  };
   const bool omits_fault =
-      measured.blocked != check::kForEver && std::ranges::any_of(history.events, ends_meanwhile) &&
-      std::ranges::count(history.events, history::Kind::node_promoted, &history::Event::kind) == 0;
+      measured.blocked < measured.blocked_to - measured.blocked_from - check::kTransit;
   return fmt::format("From {} on, the lock was blocked {} while {} wanted it{}.",
                      seconds(measured.blocked_from), length, history.actors[measured.waiter],
                      omits_fault ? ", not counting the time of the fault" : "");

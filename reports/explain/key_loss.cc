@@ -10,35 +10,22 @@
 #include "reports/check/contract/leases.h"
 #include "reports/check/record/effects.h"
 #include "reports/diagnose/lost_locks.h"
-#include "reports/explain/effect_steps.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/text.h"
 
 namespace holdfast::report {
 namespace {
 
-// Returns true if the owner sent a renewal between the events `from` and `to`, whether or not it
-// succeeded.
-bool tried_to_renew(const Record& record, const Grant& grant, EventIndex from, EventIndex to) {
-  // Look for a renewal that the client recorded, or that a server executed.
+// Returns false if the history shows that the owner sent no renewal between the events `from` and
+// `to`. A library's watchdog does not report its attempts.
+bool may_have_renewed(const Record& record, const Grant& grant, EventIndex from, EventIndex to) {
   for (EventIndex i = from; i < to; ++i) {
     const Event& e = record.event(i);
     if (e.is(Kind::renewal_sent) && e.grant == grant.id) return true;
     const bool by_owner = e.actor == grant.actor && e.resource == grant.resource;
     if (e.is(Kind::key_ttl_changed) && by_owner) return true;
   }
-
-  // A library's watchdog does not report its attempts. If it was running in this period, assume
-  // that it tried whenever an outage could have hidden the attempt from the servers.
-  const bool unreported = grant.watchdog && !grant.records_requests;
-  if (!unreported || std::max(from, grant.returned.event) >= to) return false;
-  for (EventIndex i = 0; i < to; ++i) {
-    const Event& e = record.event(i);
-    const bool outage = e.is(Kind::node_paused, Kind::node_crashed, Kind::node_impaired) ||
-                        (e.is(Kind::link_down) && e.actor == grant.actor);
-    if (outage && end_of_effect(record, i) > from) return true;
-  }
-  return false;
+  return from < to && grant.watchdog && !grant.records_requests;
 }
 
 // A group of servers that lost the grant's key in the same way at about the same time.
@@ -175,7 +162,7 @@ bool expired_normally(const Chain& chain, const Record& record, const Grant& gra
   const EventIndex written = record.key_spans[loss.keys.front()->last_span].opened;
   return expired_early(record, grant, loss) == 0 &&
          !why.is(Excuse::failover, Cause::wait_ignored) &&
-         !tried_to_renew(record, grant, written + 1, loss.event);
+         !may_have_renewed(record, grant, written + 1, loss.event);
 }
 
 // Returns the rest of the sentence "A's key expired on n1", for a key that expired before the end
@@ -227,25 +214,7 @@ std::string unrenewed_clause(const Record& record, const Grant& grant, const Key
   return fmt::format("; no {}renewal had extended it", was_renewed ? "later " : "");
 }
 
-// Adds the faults that hit the owner between its acquire call and the expiry of its key at the end
-// of the TTL. Adds faults on servers only if they could have blocked a renewal.
-void add_faults_before_expiry(Chain& chain, const Record& record, const Grant& grant,
-                              const KeyLoss& loss) {
-  EffectFilter filter{.actors = {grant.actor}, .from = grant.called.event, .to = loss.event};
-  if (!expired_normally(chain, record, grant, loss)) {
-    // A client that cannot reach Sentinel never contacts a new master.
-    const bool finds_new_master = sentinel_partitions(record, grant.actor, loss.event).empty();
-    for (const NodeId node : loss.nodes) {
-      if (finds_new_master || contains(grant.setup->nodes, node)) filter.nodes.push_back(node);
-    }
-  }
-  add_effects(chain, record, filter, weight::kIndirect);
-  for (const EventIndex outage : replica_outages(record, grant, loss.nodes, loss.event)) {
-    chain.add_effect(outage, weight::kFault);
-  }
-}
-
-// Adds a step that says where and why the keys of `loss` expired, and the faults that led to it.
+// Adds a step that says where and why the keys of `loss` expired.
 void add_expiry(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss) {
   const Diagnosis why = why_expired(chain, record, grant, loss);
   if (why.is(Excuse::pause)) {
@@ -260,7 +229,6 @@ void add_expiry(Chain& chain, const Record& record, const Grant& grant, const Ke
         fmt::format("{} expired on {}{}", key, where, early_clause(record, grant, loss, why)));
   }
 
-  add_faults_before_expiry(chain, record, grant, loss);
   const std::string ttl = grant.lease > 0 ? " of " + span(grant.lease) : "";
   std::string text = fmt::format("{} expired on {} at the end of its TTL{}", key, where, ttl);
   if (record.event(loss.event).is(Kind::node_started)) {
@@ -303,8 +271,6 @@ void add_removal(Chain& chain, const Record& record, const Grant& grant, const K
     text += fmt::format("; {}'s clock was ahead of {}'s", by, record.actor(grant.actor));
   }
   chain.add(loss.event, weight::kViolation, text);
-  add_effects(chain, record, {.actors = {remover}, .nodes = loss.nodes, .to = loss.event},
-              weight::kFault);
 }
 
 // Returns the event at which the crashed server started again without the key, or kNoEvent if it
@@ -330,13 +296,7 @@ void add_drop(Chain& chain, const Record& record, const Grant& grant, const KeyL
   const std::string key_name = record.key_of(grant);
   const std::string where = listed_nodes(record.history, loss.nodes);
 
-  // Add the faults on these servers from the creation of the key until the last of them lost it.
-  EffectFilter filter{.nodes = loss.nodes, .from = loss.keys.front()->set.event, .to = loss.event};
-  for (const StoredKey* key : loss.keys) {
-    filter.to = std::max(filter.to, key->removed.event);
-    chain.rely_on(key->removed.event);
-  }
-  add_effects(chain, record, filter, weight::kFault);
+  for (const StoredKey* key : loss.keys) chain.rely_on(key->removed.event);
 
   // After a crash, the decisive step is the restart, because only then can another client acquire.
   const EventIndex restart = cause == DropCause::restart ? restart_without(record, loss) : kNoEvent;
@@ -378,37 +338,13 @@ void add_promotion_without_key(Chain& chain, const Record& record, const Grant& 
                             record.key_of(grant)));
 }
 
-// Explains why the servers of `loss` had never had the key by event `index`: they were promoted
-// without it, or the acquire did not reach them.
+// Explains each server of `loss` that never had the key because it was promoted without it.
 void add_never_stored(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss,
                       EventIndex index) {
-  std::vector<NodeId> not_promoted = loss.nodes;
-  std::vector<EventIndex> partitions;
-  std::set<NodeId> unreachable;
-  for (EventIndex i = 0; i < index; ++i) {
-    const Event& e = record.event(i);
-    if (!contains(loss.nodes, e.node)) continue;
-
-    // Explain each server's last promotion.
-    if (e.is(Kind::node_promoted) && record.next({e.kind, 0, e.node}, i) >= index) {
-      std::erase(not_promoted, e.node);
-      add_promotion_without_key(chain, record, grant, i);
-    }
-
-    // Collect the client's partitions from these servers that had not healed by its acquire call.
-    if (e.is(Kind::link_down) && e.actor == grant.actor &&
-        end_of_effect(record, i) > grant.called.event) {
-      partitions.push_back(i);
-      unreachable.insert(e.node);
-    }
+  for (const NodeId node : loss.nodes) {
+    const EventIndex promoted = record.previous({Kind::node_promoted, 0, node}, index);
+    if (promoted != kNoEvent) add_promotion_without_key(chain, record, grant, promoted);
   }
-
-  // Add those partitions as one step, and any faults on the other servers as context.
-  chain.add_effects(
-      partitions, weight::kIndirect,
-      fmt::format("{} was partitioned from {}", record.actor(grant.actor),
-                  listed_nodes(record.history, {unreachable.begin(), unreachable.end()})));
-  add_effects(chain, record, {.nodes = not_promoted, .to = index}, weight::kContext);
 }
 
 // Returns the last change of the lock's master between the acquire call and `before`, or kNoEvent.
@@ -422,22 +358,6 @@ EventIndex master_moved(const Record& record, const Grant& grant, EventIndex bef
   return moved;
 }
 
-// Adds the faults that may have lost the key, for a run that did not observe the servers' keys: all
-// faults on the holder, the lock servers and the links between them, from its acquire to `index`.
-void add_possible_causes(Chain& chain, const Record& record, const Grant& grant, EventIndex index) {
-  EffectFilter filter{.actors = {grant.actor}, .to = index, .active_at = grant.called.event};
-  for (const history::NodeSetup& node : record.history.setup.nodes) {
-    if (node.guarded) continue;
-    filter.nodes.push_back(node.node);
-
-    // A lost connection is not a lasting effect, so the filter would miss it.
-    const EventIndex lost =
-        record.next({Kind::connection_lost, grant.actor, node.node}, grant.called.event);
-    if (lost < index && fault_behind(record, lost) != 0) chain.add_effect(lost, weight::kFault);
-  }
-  add_effects(chain, record, filter, weight::kFault);
-}
-
 }  // namespace
 
 // Groups `nodes` by how they had lost the grant's key before `index`, and explains each group.
@@ -445,7 +365,7 @@ void add_key_loss(Chain& chain, const Record& record, const Grant& grant,
                   const std::vector<NodeId>& nodes, EventIndex index) {
   HOLDFAST_CHECK(index <= record.history.events.size());
   if (!record.history.setup.evidence.server_keys) {
-    return add_possible_causes(chain, record, grant, index);
+    return add_failover(chain, record, nodes, index);
   }
 
   // If the key reached the end of its TTL on some server without an attempt to renew it, the lease
@@ -463,11 +383,11 @@ void add_key_loss(Chain& chain, const Record& record, const Grant& grant,
   // Server faults are irrelevant if the key simply ran out. Otherwise, explain any failover,
   // including why the holder's renewals did not find the new master.
   if (!losses.empty() && std::ranges::all_of(losses, is_normal)) {
-    dismiss_effects_on_servers(chain, record, index);
+    chain.spare_servers();
   } else {
     add_failover(chain, record, nodes, index);
     add_demotions(chain, record, grant, index);
-    if (tried_to_renew(record, grant, master_moved(record, grant, index), index)) {
+    if (may_have_renewed(record, grant, master_moved(record, grant, index), index)) {
       add_sentinel_partitions(chain, record, grant.actor, index);
     }
   }

@@ -2,14 +2,13 @@
 
 #include <fmt/format.h>
 
-#include "reports/explain/effect_steps.h"
+#include "reports/check/record/effects.h"
 #include "reports/explain/tracing.h"
 
 namespace holdfast::report {
 namespace {
 
-// Explains a key that still existed at the time `until`: how it was set, and the faults on
-// its owner and its server.
+// Explains a key that still existed at the time `until`: how it was set, and its owner's crash.
 void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key, Nanos until) {
   const EventIndex end = index_after(record, until);
   const std::string node = record.node(key.node);
@@ -24,9 +23,6 @@ void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key, 
   chain.add(key.set.event, weight::kViolation,
             fmt::format("{} {} {}'s key{}", node, verb, client, expiry));
   if (chain.decisive() == kNoEvent) chain.mark_decisive(key.set.event);
-  add_effects(chain, record, {.actors = {key.setter}, .nodes = {key.node}, .to = end},
-              weight::kFault);
-
   // If only the owner would have removed the key in time, even its crash after `end` is a cause.
   const bool needs_owner = !expires || record.deadline_before(key, end).exceeds_lease;
   const EventIndex crash = record.next({Kind::process_crashed, key.setter}, key.set.event);
@@ -67,7 +63,9 @@ Summary summarize_key_left_behind(const Record& record, const check::Finding& fi
     return summary;
   }
   if (key->removed.happened()) {
-    summary.details = {"the key was removed at " + seconds(key->removed.at)};
+    const bool is_replaced = record.event(key->removed.event).is(Kind::key_set);
+    summary.details = {fmt::format("the key was {} at {}", is_replaced ? "replaced" : "removed",
+                                   seconds(key->removed.at))};
   } else if (!record.has_ttl(*key)) {
     summary.details = {"still present at the end of the run, " + seconds(record.end)};
   }

@@ -49,7 +49,17 @@ std::string_view remedy_for(const Record& record, const check::Finding& finding)
   const bool is_shown = record.history.setup.is_application() || shows_lack(record, finding);
   if (is_shown && finding.is(Cause::overwritten_by_non_owner) &&
       finding.call == LockCall::acquire) {
-    return "Create the key only with SET NX.";
+    return "Create the key only with SET NX, and fail if that is refused.";
+  }
+
+  // A token of its own does not stop a write that compares none.
+  if (finding.is(Cause::shared_token) && compares_nothing(command_behind(record, finding.event)) &&
+      record.event(finding.event).call() != history::Call::acquire) {
+    return record.event(finding.event).is(Kind::key_deleted)
+               ? "Give every acquire its own random token. Compare the caller's own token and "
+                 "delete only its key, in one script."
+               : "Give every acquire its own random token. Write an existing key only in a script "
+                 "that compares the token.";
   }
   return is_shown ? finding.entry().remedy : "";
 }

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <string>
 
-#include "reports/explain/effect_steps.h"
+#include "reports/check/record/effects.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/key_loss.h"
 #include "reports/explain/late_writes.h"
@@ -107,13 +107,9 @@ void add_ignored_loss(Chain& chain, const Record& record, const Grant& grant) {
                         ignored.refused ? ", which the resource rejected" : ""));
 }
 
-// Adds the faults that hit the client during its acquire call. If they delayed it so much that it
-// no longer had a quorum of keys when it returned, also explains the loss of those keys.
+// Explains the loss of an acquire's keys, if it no longer had a quorum of them when it returned.
 void add_delayed_acquire(Chain& chain, const Record& record, const Grant& grant) {
   const EventIndex returned = grant.returned.event;
-  add_effects(chain, record, {.actors = {grant.actor}, .from = grant.called.event, .to = returned},
-              weight::kFault);
-
   const std::vector<NodeId> nodes = voters(record, grant);
   const auto has_key = [&](NodeId node) {
     return record.own_key_at(node, grant, returned) != nullptr;
@@ -139,7 +135,7 @@ void add_stale_master_keys(Chain& chain, const Record& record, const Grant& gran
 }
 
 // Explains a holder that was still waiting for the guarded resource at `entered`, when the second
-// client acquired the lock. Adds the unanswered request and the faults that held it up.
+// client acquired the lock.
 void add_hung_access(Chain& chain, const Record& record, const Grant& holder, EventIndex entered) {
   EventIndex pending = kNoEvent;  // The holder's last request, until it is executed or returns.
   for (EventIndex i = holder.returned.event; i < entered; ++i) {
@@ -150,13 +146,6 @@ void add_hung_access(Chain& chain, const Record& record, const Grant& holder, Ev
     if (e.is(Kind::process_crashed)) return;
   }
   if (pending == kNoEvent) return;
-
-  // Blame the faults on the holder and on the resource's server that were still active.
-  EffectFilter filter{.actors = {holder.actor}, .to = entered, .active_at = entered};
-  for (const history::NodeSetup& node : record.history.setup.nodes) {
-    if (node.guarded) filter.nodes.push_back(node.node);
-  }
-  add_effects(chain, record, filter, weight::kFault);
 
   chain.add(pending, weight::kIndirect,
             fmt::format("{}, and was still waiting for the reply when {} acquired the lock",
@@ -287,10 +276,8 @@ void trace_two_holders(Chain& chain, const Record& record, const Finding& findin
   }
   if (first->resource != second->resource) chain.mark_decisive(entered);
 
-  // 4. What happened to the first client in the meantime: faults, the end of its lease, and an
+  // 4. What happened to the first client in the meantime: the end of its lease, and an
   // access that it was stuck in.
-  add_effects(chain, record, {.actors = {first->actor}, .from = first->called.event, .to = entered},
-              weight::kIndirect);
   const bool lease_ran_out =
       first->window_end < entered &&
       record.event(first->window_end).is(Kind::valid_until_reached, Kind::loss_notified);
@@ -302,26 +289,16 @@ void trace_two_holders(Chain& chain, const Record& record, const Finding& findin
   add_aftermath(chain, record, *first, *second, late_write_weight);
 }
 
-// Gives the general background of a violation: the life of the finding's first grant, and all
-// earlier faults on the clients and servers that are involved.
 void trace_client(Chain& chain, const Record& record, const Finding& finding) {
-  const EventIndex violation = violation_index(record, finding);
-  EffectFilter involved{.actors = {finding.first_actor}, .to = violation};
+  const Grant* const grant = record.grant(finding.first_grant);
+  if (grant == nullptr) return;
 
-  // Add the acquire, and the events that had ended the grant by the time of the violation.
-  if (const Grant* grant = record.grant(finding.first_grant)) {
-    add_acquired(chain, record, *grant, weight::kAcquire);
-    chain.add(grant->called.event, weight::kFiller);
-    for (const EventIndex index : {grant->release_called.event, grant->lost.event,
-                                   grant->window_end, grant->release_returned.event}) {
-      if (index <= violation) chain.add(index, weight::kContext);
-    }
-    involved.nodes = record.masters(*grant->setup, violation);
+  add_acquired(chain, record, *grant, weight::kAcquire);
+  chain.add(grant->called.event, weight::kFiller);
+  for (const EventIndex index : {grant->release_called.event, grant->lost.event, grant->window_end,
+                                 grant->release_returned.event}) {
+    if (index <= violation_index(record, finding)) chain.add(index, weight::kContext);
   }
-
-  if (finding.second_actor != 0) involved.actors.push_back(finding.second_actor);
-  if (finding.node != 0) involved.nodes.push_back(finding.node);
-  add_effects(chain, record, involved, weight::kFault);
 }
 
 }  // namespace holdfast::report

@@ -25,7 +25,7 @@ void add_acquired(Chain& chain, const Record& record, const Grant& grant, int we
 // Adds the acquires of two holders, the loss of the first holder's key, and any late write.
 void trace_two_holders(Chain& chain, const Record& record, const check::Finding& finding,
                        int late_write_weight);
-// Adds the calls of the finding's first grant and all faults on its clients and servers.
+// Adds the acquire of the finding's first grant, and what had ended it by the violation.
 void trace_client(Chain& chain, const Record& record, const check::Finding& finding);
 
 }  // namespace holdfast::report

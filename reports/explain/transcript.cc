@@ -193,7 +193,8 @@ std::string shape_of(const Record& record, std::string_view text) {
   while (!text.empty()) {
     const std::string_view word =
         text.substr(0, std::max<std::size_t>(1, text.find_first_of(" ,;]")));
-    const bool varies = word.size() > 2 && word.find_first_of("0123456789") != word.npos &&
+    const bool is_long = word.size() > 2 || (word.size() == 2 && word >= "10" && word <= "99");
+    const bool varies = is_long && word.find_first_of("0123456789") != word.npos &&
                         std::ranges::none_of(record.history.setup.locks, [&](const auto& lock) {
                           return word.ends_with(record.history.resources[lock.resource]);
                         });
@@ -232,7 +233,8 @@ class Transcriber {
     std::ranges::stable_sort(entries_, {},
                              [](const Entry& one) { return std::pair(one.row.at, one.order); });
     Transcript transcript{notes(), shortened(rows())};
-    name_values(record_, transcript);
+    const ValueNames names(record_);
+    for (Row& row : transcript.rows) row.text = names.in(row.text);
     return transcript;
   }
 
@@ -248,7 +250,8 @@ class Transcriber {
     bool may_repeat = true;  // False if it creates or deletes a key, which must stay in its place.
     std::size_t count = 1;
     Nanos last = 0;
-    bool varies = false;  // The repetitions have other tokens, replies or expiry times.
+    std::string values = {};  // The arguments and the reply of a command.
+    bool varies = false;      // The repetitions have other values.
   };
 
   ActorId process_of(ActorId actor) const { return record_.history.setup.process_of(actor); }
@@ -369,6 +372,7 @@ class Transcriber {
       entry.command = entry.row.text;
     }
 
+    entry.values = entry.row.text + command.reply;
     entry.may_repeat = std::ranges::all_of(
         command.changes, [](const history::KeyChange& one) { return one.existed == one.exists; });
 
@@ -416,12 +420,8 @@ class Transcriber {
       if (key == nullptr || lock == nullptr || !contains(record_.masters(*lock, index), e.node)) {
         return "";
       }
-      // The simulator drops a key at a crash, also if the server loads it again.
-      const auto is_copy = [&](const StoredKey& one) {
-        return one.node == e.node && one.token == key->token && one.set.event > index &&
-               record_.event(one.set.event).actor == 0;
-      };
-      if (e.is(Kind::key_dropped) && std::ranges::any_of(record_.keys, is_copy)) return "";
+      if (e.is(Kind::key_dropped) && record_.returns_after_drop(*key)) return "";
+
       // If a lock keeps its own expiry times, a command removes the key, and has its own row.
       const auto removes_it = [&](const Message& one) {
         return one.node == e.node && one.ran == e.at && !one.changes.empty();
@@ -447,6 +447,7 @@ class Transcriber {
       const std::string text = event_text(i);
       if (text.empty()) continue;
       entries_.push_back({{e.at, Row::Kind::event, text}, i});
+      entries_.back().row.is_fault = e.is(Kind::fault_fired);
       if (e.is_uncaught_error()) entries_.back().row.error = i;
       if (e.changes_key()) entries_.back().servers = {record_.node(e.node)};
     }
@@ -479,7 +480,7 @@ class Transcriber {
           Entry& first = all[known->second];
           first.last = entry.row.at;
           ++first.count;
-          first.varies |= first.row.text != entry.row.text;
+          first.varies |= first.values != entry.values;
           continue;
         }
         // Something new ends a loop.
@@ -541,7 +542,7 @@ class Transcriber {
     return all;
   }
 
-  // Keeps the beginning, the end, and the surroundings of the faulty command.
+  // Keeps the beginning, the end, the surroundings of the faulty command, and a few faults.
   static std::vector<Row> shortened(const std::vector<Row>& all) {
     constexpr std::ptrdiff_t kFirst = 8, kAround = 5, kLast = 22;
     if (std::ssize(all) <= kFirst + 2 * kAround + kLast) return all;
@@ -549,9 +550,11 @@ class Transcriber {
 
     std::vector<Row> kept;
     bool is_skipping = false;
+    std::ptrdiff_t faults = 0;
     for (auto row = all.begin(); row != all.end(); ++row) {
       const bool is_wanted = row - all.begin() < kFirst || all.end() - row <= kLast ||
-                             std::abs(row - faulty) <= kAround;
+                             std::abs(row - faulty) <= kAround ||
+                             (row->is_fault && faults++ < kAround);
       // A command is useless without its heading.
       if (is_wanted && is_skipping && row->kind == Row::Kind::command) {
         kept.push_back(*std::find_if(std::reverse_iterator(row), all.rend(),
@@ -607,7 +610,7 @@ std::string caller_name(const Record& record, const Message& command) {
                                     : record.actor(command.client) + "'s process";
 }
 
-void name_values(const Record& record, Transcript& transcript) {
+ValueNames::ValueNames(const Record& record) {
   std::set<std::string> tokens;
   for (const StoredKey& key : record.keys) tokens.insert(token_name(record.history, key.token));
   for (const Grant& one : record.all_grants()) tokens.insert(token_name(record.history, one.token));
@@ -640,11 +643,16 @@ void name_values(const Record& record, Transcript& transcript) {
   for (const auto& [name, texts] : by_name) {
     for (std::size_t i = 0; i < texts.size(); ++i) {
       const std::string number = texts.size() == 1 ? "" : fmt::format(" {}", i + 1);
-      for (Row& row : transcript.rows) {
-        boost::replace_all(row.text, texts[i], fmt::format("<{}{}>", name, number));
-      }
+      names_[texts[i]] = fmt::format("<{}{}>", name, number);
     }
   }
+}
+
+std::string ValueNames::in(std::string text) const {
+  for (const std::string& digest : history::digests_in(text)) {
+    if (names_.contains(digest)) boost::replace_all(text, digest, names_.at(digest));
+  }
+  return text;
 }
 
 Transcript transcribe(const Record& record, const check::Finding* finding,

@@ -2,6 +2,7 @@
 // cause, the list is true whatever the lock's design.
 #pragma once
 
+#include <map>
 #include <vector>
 
 #include "reports/check/record/record.h"
@@ -18,7 +19,14 @@ Transcript transcribe(const Record& record, const check::Finding* finding,
 // Returns the caller that sent the command or, if that is unknown, "A's process".
 std::string caller_name(const Record& record, const history::Message& command);
 
-// Names each token or long value in the rows after the caller that sent it first: "<A's token>".
-void name_values(const Record& record, Transcript& transcript);
+// Names each token or long value after the caller that sent it first: "<A's token>".
+class ValueNames {
+ public:
+  explicit ValueNames(const Record& record);
+  std::string in(std::string text) const;  // Returns the text with names in place of digests.
+
+ private:
+  std::map<std::string, std::string> names_;
+};
 
 }  // namespace holdfast::report

@@ -299,6 +299,8 @@ struct Message {
   friend bool operator==(const Message&, const Message&) = default;
 };
 
+inline constexpr std::size_t kMostMessages = 20'000;  // A history lacks any further ones.
+
 // A period in which a process needed a server: it waited for a reply, a connection or a message.
 struct Exchange {
   static constexpr Nanos kOpen = INT64_MAX;  // The `end` of an exchange that never ended.

@@ -127,13 +127,7 @@ std::string without_local_paths(std::string_view text) {
       out += word;
       continue;
     }
-    const bool is_shipped = word.find("/scenarios/catalogue/") != word.npos;
-    // A command must still find its scenario, but a path through the root would reveal too much.
-    const fs::path relative = fs::proximate(word, error);
-    const fs::path top = *fs::path(word).relative_path().begin();
-    const bool is_replayed = word.ends_with(".json") && here.starts_with("/" + top.string() + "/");
-    const fs::path shown = is_replayed ? relative : fs::path(word).filename();
-    out += (is_shipped ? fs::path(word).stem() : shown).string();
+    out += fs::path(word).filename().string();
   }
   return out;
 }

@@ -17,8 +17,7 @@ std::string escape_markdown(std::string_view text);
 // \n, \x1b or \u202e. Escaping the result again does not change it.
 std::string escape_terminal(std::string_view text);
 // Makes each absolute path of this machine relative to the working directory, or else shortens it
-// to its file name. A scenario of the catalogue becomes its name, which `run` accepts. Text that
-// only looks like a path, such as the key "/locks/job", stays. `text` may be HTML.
+// to its file name. Not for a command, which needs its paths, or for a text that may have a key.
 std::string without_local_paths(std::string_view text);
 // Returns a file name of 1 to `longest` bytes that does not start with a dot, and needs no escaping
 // in a link. It keeps letters, digits, '.', '_' and the printable characters beyond ASCII. The

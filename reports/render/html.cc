@@ -3,8 +3,10 @@
 #include <array>
 #include <utility>
 
+#include "reports/check/thresholds.h"
 #include "reports/explain/explain.h"
 #include "reports/explain/harm.h"
+#include "reports/render/escape.h"
 #include "reports/render/formats.h"
 #include "reports/render/html_parts.h"
 #include "reports/render/outcome.h"
@@ -82,7 +84,9 @@ Html location_items(SourceLocation location) {
 Html verdict_badge(const ViolationRun& run) {
   const check::RunVerdict verdict = run.check_result.verdict;
   if (verdict == check::RunVerdict::violated || run.explanation.blockage) {
-    return html_badge("bad", what_happened(run));
+    // The page of a harmless cell can have a violation that it is not about.
+    const bool is_explained = run.explanation.blockage || explained_finding(run) != nullptr;
+    return html_badge(is_explained ? "bad" : "warn", what_happened(run));
   }
   return html_badge(verdict == check::RunVerdict::no_violation ? "good" : "warn", name(verdict));
 }
@@ -122,6 +126,7 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
   const Explanation& why = run.explanation;
   const bool is_simulated = scenario.world == history::World::sim;
   const bool is_violated = !why.finding.events.empty();
+  const bool is_blocked = run.check_result.measured.blocked > check::kTransit;
   Html also;
   for (const Explanation::Also& other : why.also) {
     also += html("<p><b>{}</b>: {}</p>\n", check::name(other.check), other.sentence);
@@ -129,7 +134,9 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
   const Story story = story_of(run);
   const Html mistake = mistake_items(run);
   Html labels, output;
-  for (const OutputLine& line : run.output) output += html("{}\n", output_text(line));
+  for (const OutputLine& line : run.output) {
+    output += html("{}\n", without_local_paths(output_text(line)));
+  }
   for (const check::LabelledCause& cause : run.labels) {
     if (&cause == run.labels.data() && !mistake.markup.empty()) continue;
     labels += html("      <p>{}</p>\n", capitalized(cause.heading()));
@@ -145,7 +152,8 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
        {"trigger", prose(story.trigger)},
        {"action", prose(story.action)},
        {"result", prose(is_violated ? why.sentence : "")},
-       {"blocked", prose(blocked_sentence(run.history, run.check_result.measured))},
+       {"blocked",
+        prose(is_blocked ? blocked_sentence(run.history, run.check_result.measured) : "")},
        {"provenance", provenance(scenario, run)},
        {"markdown", is_violated ? render_markdown(scenario, run) : ""},
        {"diagnosis",
@@ -172,7 +180,7 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
        {"unexpected", scenario.met ? "" : "not as expected"},
        {"chrome_trace", trace_file(run)},
        {"tables", html_tables(record, run, rows)},
-       {"file", scenario.file},
+       {"file", without_local_paths(scenario.file)},
        {"source", scenario_text}});
 }
 

@@ -90,7 +90,9 @@ Html result_cell(const ScenarioResult& result) {
   const Html expected = result.met ? html("<span>as expected</span>")
                                    : html_badge(result.interrupted ? "plain" : "bad", mark(result));
   Html warnings;
-  for (const std::string& one : result.warnings) warnings += html(R"(<p class="warn">{}</p>)", one);
+  for (const std::string& one : result.warnings) {
+    warnings += html(R"(<p class="warn">{}</p>)", without_local_paths(one));
+  }
   return html_template("result.html", {{"warnings", warnings},
                                        {"badge", html_badge(style.tone, style.text)},
                                        {"expected", expected},

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "reports/explain/explain.h"
 #include "reports/render/escape.h"
@@ -77,10 +78,10 @@ std::string details(const ScenarioResult& scenario) {
   return text;
 }
 
-std::string test_case(const ScenarioResult& scenario) {
+std::string test_case(const ScenarioResult& scenario, const std::string& name) {
   std::string out = fmt::format(
       "    <testcase name=\"{}\" classname=\"holdfast.{}\" file=\"{}\" time=\"{:.3f}\">\n",
-      escape_markup(scenario.name), world_name(scenario.world), escape_markup(scenario.file),
+      escape_markup(name), world_name(scenario.world), escape_markup(scenario.file),
       scenario.seconds);
   std::string properties;
   for (const auto& [key, value] :
@@ -100,11 +101,11 @@ std::string test_case(const ScenarioResult& scenario) {
   return out + "    </testcase>\n";
 }
 
-std::string test_case(const SkippedScenario& scenario) {
+std::string test_case(const SkippedScenario& scenario, const std::string& name) {
   return fmt::format(
       "    <testcase name=\"{}\" classname=\"holdfast.{}\" file=\"{}\" time=\"0.000\">\n"
       "      <skipped message=\"{}\"/>\n    </testcase>\n",
-      escape_markup(scenario.name), world_name(scenario.world), escape_markup(scenario.file),
+      escape_markup(name), world_name(scenario.world), escape_markup(scenario.file),
       escape_markup(scenario.reason));
 }
 
@@ -132,11 +133,18 @@ struct Counts {
 std::string render_junit(const Report& report) {
   Counts all;
   std::map<history::World, std::pair<Counts, std::string>> suites;
+  std::set<std::pair<history::World, std::string>> names;
   const auto add = [&](const auto& scenario) {
     auto& [counts, cases] = suites[scenario.world];
     all.add(scenario);
     counts.add(scenario);
-    cases += test_case(scenario);
+
+    // Some readers keep only the first case of a name.
+    std::string name = scenario.name;
+    for (int copy = 2; !names.emplace(scenario.world, name).second; ++copy) {
+      name = fmt::format("{} ({})", scenario.name, copy);
+    }
+    cases += test_case(scenario, name);
   };
   std::ranges::for_each(report.scenarios, add);
   std::ranges::for_each(report.skipped, add);

@@ -13,13 +13,13 @@ namespace {
 
 constexpr std::size_t kCodeColumns = 100;
 
-std::string md(std::string_view text) { return escape_markdown(without_local_paths(text)); }
+std::string md(std::string_view text) { return escape_markdown(text); }
 
 // Returns a code span whose delimiter is longer than any run of backticks in the text.
 std::string code(std::string_view text) {
   std::size_t longest = 0;
   std::size_t run = 0;
-  const std::string plain = escape_terminal(without_local_paths(text));
+  const std::string plain = escape_terminal(text);
   for (const char c : plain) {
     run = c == '`' ? run + 1 : 0;
     longest = run > longest ? run : longest;
@@ -35,7 +35,7 @@ std::string warnings_section(const Report& report) {
   std::string items;
   for (const ScenarioResult& scenario : report.scenarios) {
     for (const std::string& warning : scenario.warnings) {
-      if (seen.insert(warning).second) items += "- " + md(warning) + "\n";
+      if (seen.insert(warning).second) items += "- " + md(without_local_paths(warning)) + "\n";
     }
   }
   return items.empty() ? "" : "\n## Warnings\n\n" + items;
@@ -101,7 +101,7 @@ std::string render_markdown(const ScenarioResult& scenario, const ViolationRun& 
   // No text can end an indented code block.
   if (!why.transcript.rows.empty()) out += "\nThe run:\n\n";
   for (const std::string& line : transcript_lines(why.transcript, kCodeColumns)) {
-    out += "    " + without_local_paths(line) + "\n";
+    out += "    " + line + "\n";
   }
   return out + "\n";
 }
@@ -111,7 +111,9 @@ std::string render_markdown(const Report& report) {
   for (const ScenarioResult* scenario : failures_first(report)) {
     for (const ViolationRun& run : scenario->violations) {
       violations += render_markdown(*scenario, run);
-      if (!run.html_path.empty()) violations += fmt::format("Page: {}\n\n", code(run.html_path));
+      if (!run.html_path.empty()) {
+        violations += fmt::format("Page: {}\n\n", code(without_local_paths(run.html_path)));
+      }
     }
   }
   std::string out =

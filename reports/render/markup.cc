@@ -29,9 +29,7 @@ Html html_template(std::string_view name, const HtmlFields& fields) {
 }
 
 std::string html_page(std::string_view title, std::string_view name, const HtmlFields& fields) {
-  HtmlFields portable = fields;
-  for (auto& [key, field] : portable) field.markup = without_local_paths(field.markup);
-  const Html body = html_template(name, portable);
+  const Html body = html_template(name, fields);
   const char* const timeline = fields.contains("timeline") ? "yes" : "";
   return html_template("page.html", {{"title", title}, {"body", body}, {"timeline", timeline}})
       .markup;

@@ -63,7 +63,7 @@ std::string_view asset(std::string_view name);
 using HtmlFields = std::map<std::string_view, Html>;
 Html html_template(std::string_view name, const HtmlFields& fields);
 
-// Fills in a template and wraps it in a self-contained document without local paths.
+// Fills in a template and wraps it in a self-contained document.
 std::string html_page(std::string_view title, std::string_view name, const HtmlFields& fields);
 
 }  // namespace holdfast::report

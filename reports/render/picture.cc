@@ -12,6 +12,7 @@
 #include "reports/explain/explain.h"
 #include "reports/explain/explainers.h"
 #include "reports/explain/failover.h"
+#include "reports/render/escape.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 
@@ -23,7 +24,7 @@ Lane mark_violation(Picture& picture, const Record& record, const check::Finding
                     check::Check check) {
   const Explainer entry = explainer(check);
   const check::Interval time = picture.violation = finding.overlap;
-  std::string label(entry.label.empty() ? check::name(check) : entry.label);
+  std::string label(entry.label.empty() ? check::info(check).harm : entry.label);
   if (!time.empty()) label += " " + span(time.length());
   std::vector<history::ActorId> clients;
   if (entry.lanes.first) clients.push_back(finding.first_actor);
@@ -133,6 +134,7 @@ void mark_output(Picture& picture, const Record& record, const ViolationRun& run
   constexpr std::size_t kLabelWidth = 24;
   const bool has_labels = record.history.setup.is_application();  // A driver prints mostly stacks.
   std::vector<OutputLine> lines = run.output;
+  for (OutputLine& line : lines) line.text = without_local_paths(line.text);
   if (!run.location.steps.empty() && !run.is_trace) lines.clear();
   for (const RequestStep& step : run.location.steps) {
     lines.push_back({step.at, step.client, step.text});

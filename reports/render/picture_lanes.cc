@@ -54,8 +54,11 @@ MarkStyle mark_style(const Record& record, EventIndex index) {
               "check"};
     case Kind::write_lost:
       return {"mark", "loss", "write lost"};
-    case Kind::key_dropped:
-      return {"mark", "loss", "key lost"};
+    case Kind::key_dropped: {
+      const StoredKey* key = record.changed_by(index);
+      if (key == nullptr || record.returns_after_drop(*key)) return {};
+      return {"mark", "loss", record.key_of(record.grants[key->grant], key->setter) + " lost"};
+    }
     case Kind::key_expired:
       return {"mark", "ended", ""};
     case Kind::key_deleted: {
@@ -100,7 +103,7 @@ void add_states(Lane& lane, const Record& record) {
   struct State {
     std::string_view kind;
     const char* label;
-    Kind begins, ends, also_ends = Kind::none;
+    Kind begins, ends, also_ends = Kind::none, or_ends = Kind::none;
     EventIndex since = kNoEvent;
   };
   State states[] = {
@@ -108,7 +111,8 @@ void add_states(Lane& lane, const Record& record) {
       {"down", "crashed", Kind::process_crashed, Kind::process_started},
       {"paused", "paused", Kind::node_paused, Kind::node_resumed, Kind::node_crashed},
       {"down", "down", Kind::node_crashed, Kind::node_started},
-      {"partition", "replication stalled", Kind::replication_held, Kind::replication_resumed}};
+      {"partition", "replication stalled", Kind::replication_held, Kind::replication_resumed,
+       Kind::node_promoted, Kind::node_demoted}};
   const auto close = [&](State& state, EventIndex end) {
     const EventIndex since = std::exchange(state.since, kNoEvent);
     if (since == kNoEvent) return;
@@ -122,7 +126,7 @@ void add_states(Lane& lane, const Record& record) {
     if ((!belongs_to(lane, e) && !is_own_link) || split_behind(record, i) != 0) continue;
     for (State& state : states) {
       if (e.is(state.begins) && state.since == kNoEvent) state.since = i;
-      if (e.is(state.ends, state.also_ends)) close(state, i);
+      if (e.is(state.ends, state.also_ends, state.or_ends)) close(state, i);
     }
     if (!e.is(Kind::link_down)) continue;
     const EventIndex end =

@@ -19,6 +19,24 @@
 namespace holdfast::report {
 namespace {
 
+// Says which access of these holders a resource has rejected first, or returns "".
+std::string refusal_clause(const Record& record, const std::vector<const Grant*>& holders) {
+  for (const EventIndex index : record.accesses) {
+    const Event& access = record.event(index);
+    if (access.is_accepted() || !contains(holders, record.grant(access.grant))) continue;
+
+    const std::string client = record.actor(access.actor);
+    if (access.protection() != history::Protection::none) {
+      return fmt::format(", but {} stopped a write of {}", noun_of(access.protection()), client);
+    }
+    const bool is_outdated = access.grant != holders.back()->id;
+    return fmt::format(", {} {} rejected a {} of {}, the {} holder", is_outdated ? "but" : "and",
+                       record.resource(access.resource), access.is_write() ? "write" : "read",
+                       client, is_outdated ? "earlier" : "later");
+  }
+  return "";
+}
+
 std::string harm_sentence(const Record& record, const ViolationRun& run) {
   constexpr auto kOverlap = check::Check::mutual_exclusion;
   const check::Finding& explained = run.explanation.finding;
@@ -29,7 +47,7 @@ std::string harm_sentence(const Record& record, const ViolationRun& run) {
     holders = holders_of(record, worst_finding(run.check_result, kOverlap));
   }
   if (holders.size() < 2 || holders.front()->lock != holders.back()->lock) {
-    return std::string(check::info(explained.check).meaning);
+    return run.explanation.summary.headline + ".";
   }
 
   std::vector<std::string> names, damage;
@@ -41,18 +59,8 @@ std::string harm_sentence(const Record& record, const ViolationRun& run) {
     }
   }
 
-  std::string effect;
-  const auto is_refusal = [](const Event& e) {
-    return e.is(Kind::access_executed) && !e.is_accepted();
-  };
-  const auto refusal = std::ranges::find_if(run.history.events, is_refusal);
-  if (refusal != run.history.events.end()) {
-    effect = refusal->protection() == history::Protection::none
-                 ? ", but the resource rejected the outdated access"
-                 : fmt::format(", but {} stopped a write of {}", noun_of(refusal->protection()),
-                               record.actor(refusal->actor));
-  }
-  if (!damage.empty()) effect = ", which damaged the data: " + listed(damage);
+  const std::string effect = damage.empty() ? refusal_clause(record, holders)
+                                            : ", which damaged the data: " + listed(damage);
   return fmt::format(R"(Clients {} held the lock "{}" at the same time{}.)", listed(names),
                      record.resource(holders.front()->resource), effect);
 }
@@ -190,7 +198,7 @@ std::string trigger_sentence(const Record& record, const ViolationRun& run) {
 std::string mermaid_text(std::string_view text) {
   constexpr std::size_t kColumns = 40;
   std::string out;
-  for (const std::string& line : wrap(without_local_paths(text), kColumns)) {
+  for (const std::string& line : wrap(text, kColumns)) {
     if (!out.empty()) out += "<br/>";
     for (const char c : line) {
       const auto byte = static_cast<unsigned char>(c);
@@ -242,7 +250,7 @@ std::string provenance(const ScenarioResult& scenario, const ViolationRun& run) 
     parts.push_back("On real Redis: " +
                     (run.on_real_redis.empty() ? "not tried" : run.on_real_redis));
   }
-  return fmt::to_string(fmt::join(parts, " · "));
+  return without_local_paths(fmt::to_string(fmt::join(parts, " · ")));
 }
 
 std::string step_time(const Explanation& why, const CausalStep& step) {

@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
-"""Regenerates the tables of scenarios/docs/matrix.md from `holdfast test` on the lock files in locks/.
+"""Regenerates matrix.csv from `holdfast test` on the lock files in locks/.
 
 It needs the packages of scenarios/drivers/install.sh.
 """
 
 import argparse
+import csv
 import difflib
+import io
 import json
 import pathlib
 import subprocess
@@ -13,8 +15,7 @@ import sys
 import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
-PAGE = HERE.parent / "docs/matrix.md"
-MARKER = "<!-- scenarios/comparisons/update_matrix.py generates the rest of this page. -->\n"
+MATRIX = HERE / "matrix.csv"
 SIZED_ROWS = ["long work", "pause", "network delay", "partition", "outage", "server clock", "client clock"]
 LONG_BLOCKED = 45  # Seconds. Any lock can leave a key for its TTL of 30 s, and a client may need time to reconnect.
 
@@ -52,10 +53,6 @@ def long_blocks(rows):
                      if row["tested"] and (row["blocked"] is None or row["blocked"] > LONG_BLOCKED))
 
 
-def table(title, head, lines):
-    return f"\n## {title}\n\n" + "".join(f"| {' | '.join(line)} |\n" for line in [head, ["---"] * len(head), *lines])
-
-
 def lock_file(search):
     return json.loads((HERE / "locks" / f"{search['name']}.json").read_text())
 
@@ -65,7 +62,10 @@ def masters(search):
 
 
 def render(searches):
-    tolerances, failures, locks = [], [], []
+    text = io.StringIO()
+    out = csv.writer(text, lineterminator="\n")
+    out.writerow(["Lock", "Masters", "Watchdog", *SIZED_ROWS, "Two holders after", f"Blocked for over {LONG_BLOCKED} s after",
+                  "Tested with cancel", "Versions"])
     for search in sorted(searches, key=lambda search: (masters(search), search["name"])):
         name, file = search["name"], lock_file(search)
         if not search["table"]:
@@ -73,29 +73,25 @@ def render(searches):
         rows = {row["row"]: row for row in search["table"]}
 
         watchdog = "yes" if file["lock"].get("watchdog") else "no"
-        versions = ", ".join(f"{package} {version}" for package, version in search["versions"].items())
-        tolerances.append([name, watchdog, *(tolerance(rows[row]) for row in SIZED_ROWS)])
-        failures.append([name, str(masters(search)), two_holders(rows), long_blocks(rows)])
-        locks.append([name, file["description"], versions, "yes" if "cancel" in rows else "no"])
-
-    return (table("Tolerances in seconds", ["Lock", "Watchdog", *SIZED_ROWS], tolerances)
-            + table("Other faults", ["Lock", "Masters", "Two holders after", f"Blocked for over {LONG_BLOCKED} s after"], failures)
-            + table("The locks", ["Lock", "What it is", "Versions", "Tested with cancel"], locks))
+        versions = ", ".join(f"{package} {version}" for package, version in sorted(search["versions"].items()))
+        out.writerow([name, masters(search), watchdog, *(tolerance(rows[row]) for row in SIZED_ROWS), two_holders(rows),
+                      long_blocks(rows), "yes" if "cancel" in rows else "no", versions])
+    return text.getvalue()
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("holdfast")
-    parser.add_argument("--check", action="store_true", help="change nothing, and fail if the page differs")
+    parser.add_argument("--check", action="store_true", help="change nothing, and fail if the file differs")
     parser.add_argument("--out", type=pathlib.Path, help="keep the reports in this folder")
     options = parser.parse_args()
 
-    old = PAGE.read_text()
+    old = MATRIX.read_text()
     with tempfile.TemporaryDirectory() as folder:
         searches = test_locks(options.holdfast, options.out or pathlib.Path(folder))
-    new = old[:old.index(MARKER)] + MARKER + render(searches)
+    new = render(searches)
     if not options.check:
-        PAGE.write_text(new)
+        MATRIX.write_text(new)
     elif new != old:
         sys.exit("".join(difflib.unified_diff(old.splitlines(True), new.splitlines(True), "documented", "measured")))
 

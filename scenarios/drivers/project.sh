@@ -1,6 +1,31 @@
 # shellcheck shell=sh disable=SC2154,SC3013
-# Makes sure that a driver gets the versions that the user's project has. docs/drivers.md has the
-# rules, in "Which version is tested". A launch script sources this file after state.sh, and defines:
+# Makes sure that a driver gets the versions that the user's project has. docs/drivers.md introduces
+# the rules, in "Which version is tested". In a module, the first of these that lists a package decides:
+#
+# 1. The lock files: poetry.lock, uv.lock, pdm.lock, pylock.toml, Pipfile.lock, requirements.lock,
+#    package-lock.json, npm-shrinkwrap.json, pnpm-lock.yaml, yarn.lock, bun.lock, gradle.lockfile and
+#    composer.lock. Each must have the installed version. Go builds with go.mod and go.work.
+# 2. The manifests: pyproject.toml, Pipfile, setup.py, setup.cfg, environment.yml, package.json, pom.xml,
+#    Gradle's scripts and version catalogs, composer.json, and the main requirements files. Each must allow
+#    the installed version. The name of a main file has only the words requirements, constraints, base,
+#    common, main, prod, production, lock and frozen.
+# 3. Other requirements files, unless a module above has a file of the first two kinds that lists the
+#    package. One of them must allow the installed version. If any has a pin (==), one pin must match.
+#
+# The nearest module that lists the package decides. If it has only a range, the nearest lock file or pin
+# above it must match too, except for a pin outside that range. Of versions for several Python releases,
+# the one for the driver's interpreter counts. Versions with other markers are alternatives.
+#
+# A driver also stops if it would get Holdfast's pinned version of a package that any manifest in the
+# repository lists, or if its module does not list the library and another module has a different version.
+# The line `holdfast-library` of a shipped driver has the oldest version that it can use.
+#
+# The repository is the nearest folder with .git. Without one, it is the outermost folder that has a
+# manifest, or in which Holdfast was started. The search skips hidden folders, installed packages, and the
+# folders build, dist and target. C++ drivers and commands are not checked. Holdfast's own scenarios, and
+# the drivers for ZooKeeper and PostgreSQL, always use the pinned versions.
+#
+# A launch script sources this file after state.sh, and defines:
 #
 #   $manifests      A pattern for the names of its language's manifests, including their lock files.
 #   $install        Advice on how to install the packages that those list.

@@ -30,7 +30,7 @@ class ScriptSources {
 
 class MessageLog {
  public:
-  static constexpr std::size_t kCapacity = 20'000;
+  static constexpr std::size_t kCapacity = history::kMostMessages;
 
   // If `focus` is set, keeps only the kCapacity messages around that time.
   MessageLog(const Kernel& kernel, std::optional<history::Nanos> focus)

@@ -163,6 +163,16 @@ Duration RedisServer::time_left(int database, std::string_view key) const {
   if (entry == nullptr || entry->deadline_ms == redis::kNoDeadline) return {};
   return std::chrono::milliseconds(entry->deadline_ms - data.wall_ms());
 }
+std::vector<ServerObserver::Key> RedisServer::stored_keys() const {
+  const redis::Dataset& data = instance_->data();
+  std::vector<ServerObserver::Key> all;
+  data.databases().each([&](const redis::Entry& entry) {
+    if (data.is_expired_now(entry)) return;
+    all.push_back(data.describe(entry));
+    all.back().command = entry.changed_by;
+  });
+  return all;
+}
 std::size_t RedisServer::unexpired_keys() const { return instance_->data().count_unexpired(); }
 
 }  // namespace holdfast::sim

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <holdfast/redis_client.h>
 
@@ -118,6 +119,9 @@ class RedisServer final : public Node {
   bool has(int database, std::string_view key) const;
   // Returns the remaining TTL, or zero if the key is missing or has no TTL.
   Duration time_left(int database, std::string_view key) const;
+  // Returns the keys of all databases, each with the `command` that last changed it. Their names
+  // and values are valid until the next change.
+  std::vector<ServerObserver::Key> stored_keys() const;
 
  private:
   friend class Mirror;

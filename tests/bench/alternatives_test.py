@@ -1,4 +1,4 @@
-"""Tests alternatives.py on hand-written histories. Needs neither Holdfast nor a server."""
+"""Tests alternatives.py on histories of our own. Needs neither Holdfast nor a server."""
 
 import unittest
 

@@ -117,8 +117,16 @@ class Tables(unittest.TestCase):
 
     def test_summary_is_not_published_from_one_set(self):
         working, validation = (self.row(Score(Outcome.RED), group) for group in ("working", "validation"))
-        self.assertEqual(set(tables.page_tables([working])), {"working"})
-        self.assertEqual(set(tables.page_tables([working, validation])), {"working", "validation", "scores", "costs"})
+        self.assertEqual(set(tables.page_tables([working])), set())
+        self.assertEqual(set(tables.page_tables([working, validation])), {"scores", "costs"})
+
+    def test_only_the_results_of_a_measured_set_are_replaced(self):
+        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "results.csv"
+        file.write_text(",".join(tables.RESULT_COLUMNS) + "\ngone,working,1.0,missed,0\nkept,validation,1.0,missed,0\n")
+        tables.replace_results(file, [self.row(Score(Outcome.RED, "`progress`"))], "1.1")
+        self.assertEqual({line["set"]: (line["holdfast"], line["result"]) for line in tables.read_results(file)},
+                         {"working": ("1.1", "red by itself: progress"), "validation": ("1.0", "missed")})
+        self.assertNotIn("gone", file.read_text())
 
     def test_only_a_replaced_table_gets_the_new_version(self):
         def section(name, version, table):
@@ -238,7 +246,9 @@ class Entries(unittest.TestCase):
         for one in filter(lambda one: not one.fixed, self.entries):
             self.assertIn("live", read_json(one.folder / "scenario.json")["worlds"], one.name)
 
-    def test_results_page_has_every_entry(self):
+    def test_results_have_every_entry(self):
+        self.assertEqual({(line["entry"], line["set"]) for line in tables.read_results(tables.RESULTS)},
+                         {(one.name, one.group) for one in self.entries if one.fixed}, "use run.py --publish")
         page = tables.PAGE.read_text()
-        for one in self.entries:
+        for one in filter(lambda one: not one.fixed, self.entries):
             self.assertIn(f"| {tables.link(one)} |", page, "use run.py --publish")

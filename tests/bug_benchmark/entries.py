@@ -1,4 +1,4 @@
-"""Reads the libraries and their entries. README.md describes the files."""
+"""Reads the libraries and their entries. The classes describe the keys of their JSON files."""
 
 import dataclasses
 import functools
@@ -29,12 +29,20 @@ class Decision:
 
 @dataclasses.dataclass
 class Library:
+    """A library.json.
+
+    A Rust library also needs a Cargo.toml without the library and its companions, which the benchmark adds. Its
+    lock.json names the driver as ["../driver"], and that driver can test `cfg(library_version = "0.2.2")`.
+    """
+
     folder: pathlib.Path
-    registry: str
-    package: str
+    registry: str  # A key of LANGUAGES.
+    package: str  # For maven, GROUP:ARTIFACT.
+    # Other packages, each with its exact version. For pypi, these are all dependencies.
     companions: dict = dataclasses.field(default_factory=dict, metadata={"key": "with"})
+    # Changes to those for one version, as in {"4.12.0": {"PACKAGE": "VERSION"}}. null removes a package.
     with_for: dict = dataclasses.field(default_factory=dict)
-    features: list = dataclasses.field(default_factory=list)
+    features: list = dataclasses.field(default_factory=list)  # For crates, whose default features are off.
     decisions: list = dataclasses.field(default_factory=list)
 
     def pins(self, version):
@@ -45,15 +53,21 @@ class Library:
 
 @dataclasses.dataclass
 class Entry:
+    """An entry.json."""
+
     library: Library
     folder: pathlib.Path
-    mistake: str
-    broken: str
+    mistake: str  # One sentence, in our own words.
+    broken: str  # The last release with the bug, or the nearest that can be installed.
+    # The names that count as finding the bug: each cause that truly describes it, and each property that it violates.
+    # Choose them from the report, before the first run.
     causes: list
+    # Statements in the syntax of `requires`. All must be true together in some run of scenario.json with the broken
+    # version, and in none with the fixed one. That file has `seeds`, and no `expect`.
     harm: list = dataclasses.field(default_factory=list)
-    report: str = ""
-    fixed: str = ""
-    set: str = "working"
+    report: str = ""  # A link to the issue, pull request or commit.
+    fixed: str = ""  # The first release without the bug. An unfixed bug needs no `report` and no lock.json.
+    set: str = "working"  # Or "validation".
 
     @property
     def name(self):

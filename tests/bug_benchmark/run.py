@@ -40,7 +40,7 @@ def parse_options():
     mode = parser.add_mutually_exclusive_group().add_argument
     mode("--live", action="store_true", help="run only the scenarios, on real Redis")
     mode("--command", action="store_true", help="install, and print the commands that run the scenarios")
-    mode("--publish", action="store_true", help="also update the tables of the results page")
+    mode("--publish", action="store_true", help="also update results.csv and the tables of the results page")
 
     options = parser.parse_args()
     if options.jobs < 1:
@@ -123,6 +123,7 @@ def main():
         print("Each scenario shows its harm, and none does with a fixed version.")
     if options.publish:
         tables.replace_tables(tables.PAGE, tables.page_tables(rows), program.version())
+        tables.replace_results(tables.RESULTS, rows, program.version())
     return 0
 
 

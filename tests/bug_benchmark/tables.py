@@ -1,13 +1,16 @@
 """Formats rows for the terminal and for the results page."""
 
 import collections
+import csv
 import re
 import statistics
 
-from entries import LANGUAGES, ROOT
+from entries import HERE, LANGUAGES, ROOT
 from score import Outcome
 
-PAGE = ROOT / "scenarios/docs/benchmark.md"
+PAGE = ROOT / "scenarios/docs/results.md"
+RESULTS = HERE / "results.csv"
+RESULT_COLUMNS = ["entry", "set", "holdfast", "result", "false bugs"]
 LINE = "{:<50} {:<11} {:>10}  {}"
 LABELS = ("bug", "weakness")
 MAX_EVENTS = 50  # One screen. The timeline has the others.
@@ -107,10 +110,19 @@ def link(entry):
     return f"[{entry.name}]({entry.report})" if entry.report else entry.name
 
 
-def fixed_bugs(rows):
-    return table(["Entry", "Language", "Broken, fixed", "Mistake", "Result", "False bugs"],
-                 [[link(row.subject), LANGUAGES[row.subject.library.registry], ", ".join(row.subject.versions),
-                   row.subject.mistake, result_cell(row), false_bugs_cell([row.search])] for row in rows])
+def read_results(file):
+    with open(file, newline="") as lines:
+        return list(csv.DictReader(lines))
+
+
+def replace_results(file, rows, version):
+    """Replaces the lines of the CSV file for each set of fixed bugs that has rows."""
+    new = [[row.subject.name, row.group, version, result_cell(row).replace("`", ""), false_bugs_cell([row.search])]
+           for row in rows if row.group in ("working", "validation")]
+    measured = {row.group for row in rows}
+    kept = [list(line.values()) for line in read_results(file) if line["set"] not in measured]
+    with open(file, "w", newline="") as lines:
+        csv.writer(lines, lineterminator="\n").writerows([RESULT_COLUMNS, *sorted(kept + new)])
 
 
 def current_bugs(rows):
@@ -124,6 +136,8 @@ def replace_tables(page, tables, version):
 
     The caption names the Holdfast `version`, because the page's tables can be from different ones.
     """
+    if not tables:
+        return
     pattern = rf"(<!-- ({'|'.join(tables)}) -->\n)(\*Measured with [^*]*\*\n\n)?(\|.*\n)*"
     caption = f"*Measured with Holdfast {version}.*\n\n"
     page.write_text(re.sub(pattern, lambda match: match[1] + caption + tables[match[2]], page.read_text()))
@@ -133,7 +147,6 @@ def page_tables(rows):
     """Returns the tables of the results page by name, except those that need a group without rows."""
     both_sets = {"working", "validation"}
     sources = {"scores": (scores, both_sets), "costs": (costs, both_sets), "own": (own_locks, {"planted"}),
-               "working": (fixed_bugs, {"working"}), "validation": (fixed_bugs, {"validation"}),
                "current": (current_bugs, {"current"})}
     measured = {row.group for row in rows}
     return {name: make([row for row in rows if row.group in groups])

@@ -1,5 +1,5 @@
 # Compares the simulated Redis with real Redis.
-#   cases/         hand-written cases, each of which runs on both
+#   cases/         our own cases, each of which runs on both
 #   harness/       the steps and testbeds that run the cases
 #   differential/  a fuzzer that sends random commands to both
 # ../CMakeLists.txt builds the other folders.

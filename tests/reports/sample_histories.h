@@ -1,4 +1,4 @@
-// Hand-written histories of typical violations, for testing explanations and renderers.
+// Scripted histories of typical violations, for testing explanations and renderers.
 #pragma once
 
 #include <cctype>

@@ -37,7 +37,7 @@ expect fail '' 'kill -ABRT $$'
 
 # Other tests are not retried, and their output is shown.
 summary='wrong value.*0 passed, 1 failed.*FAILED: flaky'
-for label in unit long drivers; do expect fail 'wrong value'; done
+for label in unit long drivers threads long-threads; do expect fail 'wrong value'; done
 
 summary='FAILED: flaky \(timed out after [1-9][0-9]* s\)'
 expect fail '' 'exec sleep 600' --timeout 2

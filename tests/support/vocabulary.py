@@ -1,7 +1,12 @@
 #!/usr/bin/env python3
 """Usage: vocabulary.py
 
-Generates the reference tables and the schema's names from the rows in reports/check/vocabulary/.
+Generates the reference tables and the schema's names from the rows in reports/check/vocabulary/, and the tables of
+keys from the schemas. A table shows the first line of each description. A page asks for one with a comment:
+
+  <!-- keys of server -->             all keys of this definition; `scenario` and `protocol` are the schemas' roots
+  <!-- keys of lock: ttl wait -->     these keys, and the names of the others in a last row
+  <!-- steps -->                      the steps of a client
 """
 
 import dataclasses
@@ -17,7 +22,6 @@ STRING = r'"(?:\\.|[^"\\])*"'
 class Row:
     kind: str  # The row's macro.
     name: str
-    example: str
     fields: str  # As C++.
 
     def text(self, field):
@@ -29,27 +33,67 @@ def rows(*kinds):
     """Returns the rows with these macros, or all of them."""
     source = "".join((ROOT / f"reports/check/vocabulary/{name}.def").read_text()
                      for name in ("properties", "causes", "design_limits"))
-    pattern = rf'(?m)((?:^// .*\n)*)^(\w+)\(\w+,\s+"([\w-]+)"((?:{STRING}|[^")])*)\)'
-    return [Row(kind, name, " ".join(comment.replace("// ", "").split()), fields)
-            for comment, kind, name, fields in re.findall(pattern, source) if not kinds or kind in kinds]
+    pattern = rf'(?m)^(\w+)\(\w+,\s+"([\w-]+)"((?:{STRING}|[^")])*)\)'
+    return [Row(kind, name, fields) for kind, name, fields in re.findall(pattern, source) if not kinds or kind in kinds]
 
 
 def names(*kinds):
     return [row.name for row in rows(*kinds)]
 
 
+def markdown(lines):
+    return "".join(f"| {' | '.join(cells)} |\n" for cells in lines)
+
+
 def table(kinds):
     """Returns the Markdown table of the rows with these macros."""
     has_harm = kinds == ["PROPERTY"]
-    lines = [["Name", *["Harm"] * has_harm, "What went wrong", "Example"], ["---"] * (3 + has_harm)]
+    lines = [["Name", *["Harm"] * has_harm, "What went wrong"], ["---"] * (2 + has_harm)]
     for row in rows(*kinds):
         name = f"`{row.name}`" + (f" † ({row.text('harm')})" if row.kind == "CHECKED_CAUSE" else "")
-        lines.append([name, *[row.text("harm")] * has_harm, row.text("meaning"), row.example])
-    return "".join(f"| {' | '.join(cells)} |\n" for cells in lines)
+        lines.append([name, *[row.text("harm")] * has_harm, row.text("meaning")])
+    return markdown(lines)
 
 
 def updated_page(text):
     return re.sub(r"(<!-- generated: (.*) -->\n)(?:\|.*\n)*", lambda old: old[1] + table(old[2].split()), text)
+
+
+def definitions():
+    """Returns the objects of both schemas by name."""
+    roots = {name: json.loads((ROOT / f"scenarios/{name}.schema.json").read_text()) for name in ("protocol", "scenario")}
+    return roots["protocol"]["$defs"] | roots["scenario"]["$defs"] | roots
+
+
+def quoted(keys):
+    return ", ".join(f"`{key}`" for key in keys)
+
+
+def summary(key):
+    return key["description"].partition("\n")[0]
+
+
+def key_table(name, selection):
+    keys = definitions()[name]["properties"]
+    shown = selection.split() or keys
+    lines = [[quoted([key]), summary(keys[key])] for key in shown]
+    if others := [key for key in keys if key not in shown]:
+        lines.append([quoted(others), "See the schema."])
+    return "| Key | Meaning |\n|---|---|\n" + markdown(lines)
+
+
+def step_table():
+    lines = []
+    for name, step in definitions().items():
+        if name.startswith("step_"):
+            key, *options = step["properties"]
+            lines.append([quoted([key]), summary(step["properties"][key]), quoted(options)])
+    return "| Step | What the client does | Options |\n|---|---|---|\n" + markdown(lines)
+
+
+def updated_keys(text):
+    text = re.sub(r"(<!-- keys of (\w+):?(.*) -->\n)(?:\|.*\n)*", lambda old: old[1] + key_table(old[2], old[3]), text)
+    return re.sub(r"(<!-- steps -->\n)(?:\|.*\n)*", lambda old: old[1] + step_table(), text)
 
 
 def updated_schema(text):
@@ -64,6 +108,7 @@ def updated_schema(text):
 
 
 GENERATED = {"scenarios/docs/contract.md": updated_page, "scenarios/scenario.schema.json": updated_schema}
+GENERATED |= {f"scenarios/docs/{page}.md": updated_keys for page in ("format", "faults", "protocols", "applications")}
 
 if __name__ == "__main__":
     for path, update in GENERATED.items():

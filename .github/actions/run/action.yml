@@ -45,7 +45,7 @@ runs:
         printf '%s\n' "key=$key" "prefix=$RUNNER_TEMP/$key" >>"$GITHUB_OUTPUT"
 
     - id: cache
-      uses: actions/cache/restore@v4
+      uses: actions/cache/restore@v6
       with:
         key: ${{ steps.build.outputs.key }}
         path: ${{ steps.build.outputs.prefix }}
@@ -70,7 +70,7 @@ runs:
 
     # Saving here keeps the build even if a scenario fails.
     - if: steps.cache.outputs.cache-hit != 'true'
-      uses: actions/cache/save@v4
+      uses: actions/cache/save@v6
       with:
         key: ${{ steps.build.outputs.key }}
         path: ${{ steps.build.outputs.prefix }}
@@ -126,7 +126,7 @@ runs:
         exit "$status"
 
     - if: always() && steps.run.outputs.reports != ''
-      uses: actions/upload-artifact@v4
+      uses: actions/upload-artifact@v7
       with:
         name: ${{ inputs.artifact }}
         path: ${{ steps.run.outputs.reports }}

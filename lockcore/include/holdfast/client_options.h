@@ -41,7 +41,10 @@ struct ClientOptions {
   // a Sentinel URL they apply to the master. No error or warning contains them.
   //
   // Host names are resolved for each new connection, and a node counts as down until that succeeds.
-  // The client tries each address of a name, and follows a name that moves within about 7 s.
+  // The client leaves an address that is down, frozen or read-only for the name's next one. Only
+  // one of them may be a master. It follows a name that moves within about 7 s. A lease survives
+  // that if two thirds of its ttl are longer than those 7 s and the move together. A move behind an
+  // unchanged address, such as the cluster IP of a Kubernetes Service, is invisible.
   // A server listed under several addresses is recognized by its run_id and gets one vote.
   //
   // With Sentinel, the client follows the master across failovers. Replication is asynchronous, so
@@ -50,7 +53,11 @@ struct ClientOptions {
   // message that lists each Sentinel's reply.
   //
   // A Redis Cluster is one entry. The address of any of its nodes is enough; cluster:// also lets
-  // the client start while that node is down. As with Sentinel, a failover can lose a lock.
+  // the client start while that node is down. As with Sentinel, a failover can lose a lock. A
+  // holder can count on its lease only if the failover takes less than two thirds of the ttl.
+  // While a slot migrates, Redis refuses a script unless all its keys exist on one node. In that
+  // slot, a lock with fencing, a ticket and an all_of() with several keys then fail with TRYAGAIN,
+  // and other waiters poll. Renewals and releases always work.
   std::vector<std::string> nodes = {};
   std::string user = {};           // ACL user for all nodes. Empty means the default user.
   std::string password = {};       // AUTH is skipped if user and password are both empty.

@@ -1,4 +1,12 @@
 // Credentials that change while a client runs, such as the short-lived tokens of managed services.
+//
+//   const auto read_token = [token_file](const holdfast::CredentialsRequest& /*server*/) {
+//     holdfast::Credentials credentials{.user = "app"};
+//     std::ifstream file(token_file);  // Another process keeps this file up to date.
+//     if (!(file >> credentials.password)) throw std::runtime_error("no token yet");
+//     return credentials;
+//   };
+//   holdfast::Client client({.nodes = {address}, .credentials = read_token});
 #pragma once
 
 #include <cstdint>

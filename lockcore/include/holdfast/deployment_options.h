@@ -24,6 +24,13 @@ enum class Wake : std::uint8_t {
   // A client that has woken a waiter leaves the lock to it for retry/10 (at most 100 ms), unless
   // that has recently been in vain. An acquire with a wait of zero is delayed by at most
   // request_timeout/2.
+  //
+  // The order is not a guarantee. A waiter can starve in these cases:
+  // - An ACL denies it the queue or its channel, so that it only polls.
+  // - It uses Lock::all_of() on a single server, and its keys are never all free at the same time.
+  // - Its round trip takes longer than retry/10. The client that woke it can then lock again.
+  // - Its host name lists a replica before the master. Its subscription stays on the replica, so a
+  //   release skips it. Use a name that resolves only to the master.
   publish,
 };
 
@@ -55,15 +62,22 @@ struct DeploymentOptions {
   // If the master has a replica online, one must confirm each acquire and renewal with WAIT. A
   // replica is not awaited once it is known to be dead: when a majority of the Sentinels or the
   // Cluster regards it as down or, without those, when the master has not heard from it for 10 s.
+  // Neither is one that has been loading a full sync for 4 s. A crashed process is known at once.
+  //
+  // No replica confirms a release. The client repeats one that it makes during a failover, but if
+  // the master crashes just after a release, the key can block the lock until it expires.
   bool wait_for_replica = true;
   // A majority of the Sentinels must confirm the master after each acquire and renewal that no
   // replica has confirmed. A new client needs replies from a majority of those that it lists.
   bool require_sentinel_majority = true;
   // Grant no lock while a Sentinel reports a failover in progress, and count no renewal on the
-  // master that it is replacing.
+  // master that it is replacing. A failover lasts until the other replicas follow the new master,
+  // and at most Sentinel's failover-timeout for each stage.
   bool wait_for_failover = true;
   // If the client has known the server, and it restarts, grant no lock for longest_ttl. That time
   // does not count towards LockOptions::unavailable_timeout. Has no effect if durable_nodes is set.
+  // An append-only file does not end the wait, because it may be new or lack its end. In a Cluster,
+  // the client knows a master from the time that it first asks for one of its keys.
   bool wait_after_restart = true;
   // Refuse a server that has a memory limit and any maxmemory-policy but noeviction. The client
   // checks each master, and again if it uses it 10 s later.

@@ -3,7 +3,25 @@
 //
 //   holdfast::EventLoop loop;
 //   loop.add_endpoint({"n1", "127.0.0.1", 6379});
-//   loop.run(serve(loop));  // serve() is a coroutine that returns Task<void>.
+//   loop.run(work(loop));  // work() is a coroutine that returns Task<void>.
+//
+// To keep an event loop of your own, watch descriptor() there:
+//
+//   // `epoll` may also watch the other descriptors of the application.
+//   void serve(int epoll, holdfast::EventLoop& loop, const std::function<bool()>& finished) {
+//     epoll_event event{};
+//     event.events = EPOLLIN;
+//     event.data.fd = loop.descriptor();
+//     epoll_ctl(epoll, EPOLL_CTL_ADD, loop.descriptor(), &event);
+//     loop.run_due();  // Start the tasks spawned so far.
+//     while (!finished()) {
+//       epoll_wait(epoll, &event, 1, -1);
+//       if (event.data.fd == loop.descriptor()) loop.run_due();
+//     }
+//   }
+//
+// A Task can await your own awaitables, and your coroutines can await a Task. Resume both on the
+// loop's thread, for example through post().
 //
 // Thread safety: coroutines, observers and listeners all run on the thread that runs the loop.
 // Other threads may call only post() and stop(). If a coroutine goes on with a lock on another

@@ -42,7 +42,8 @@ struct LockOptions {
   bool fencing = false;          // Generate a fencing token. See Lock::fencing_token().
   // Never issue a token below the server's TIME in microseconds, so that tokens keep rising after
   // Redis has lost the counter. The counter then expires a day after its last token. If false, it
-  // never expires, and the tokens of a new counter start at 1.
+  // never expires, and the tokens of a new counter start at 1. Delete such a counter when its
+  // resource no longer accepts any writes. All clients of a lock must use the same value.
   bool fencing_clock = true;
   std::optional<Duration> max_hold = {};  // Stop renewing and report a loss after this long.
   Duration min_hold = Duration::zero();   // Delay a release until the lock was held this long.

@@ -1,8 +1,20 @@
 // MetricsCollector exports a Metrics object to Prometheus through prometheus-cpp.
 //
+//   holdfast::Metrics metrics(nodes);  // One label per node.
+//   holdfast::Client client({.nodes = nodes, .observer = &metrics, .load_every = 15s});
 //   auto collector = std::make_shared<holdfast::MetricsCollector>(metrics);
-//   prometheus::Exposer exposer("127.0.0.1:9464");  // Link with prometheus-cpp::pull.
+//   prometheus::Exposer exposer(address);  // Such as "127.0.0.1:9464". Link prometheus-cpp::pull.
 //   exposer.RegisterCollectable(collector);
+//
+// Link holdfast::prometheus, which is built if prometheus-cpp is installed. Each metric has a help
+// text. We suggest alerts for hold times near the TTL (without a watchdog), failed acquires, lost
+// leases and silent servers:
+//
+//   histogram_quantile(0.99, sum by (le) (rate(holdfast_hold_lease_ratio_bucket[5m]))) > 0.8
+//   sum(rate(holdfast_acquires_total{outcome!="acquired"}[5m]))
+//       / sum(rate(holdfast_acquires_total[5m])) > 0.5
+//   increase(holdfast_losses_total[5m]) > 0
+//   rate(holdfast_node_answers_total{answer="unknown"}[5m]) > 0
 #pragma once
 
 #include <prometheus/client_metric.h>

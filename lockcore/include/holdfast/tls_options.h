@@ -1,5 +1,13 @@
 // Options for TLS connections to Redis. TLS requires hiredis 1.x with hiredis_ssl, and OpenSSL.
 //
+//   holdfast::TlsOptions tls;
+//   tls.ca_file = folder / "ca.crt";           // Defaults to the system's CAs.
+//   tls.certificate_file = folder / "me.crt";  // Required if tls-auth-clients is yes.
+//   tls.key_file = folder / "me.key";
+//   holdfast::Client client({.nodes = {address}, .tls = tls});
+//
+// With Sentinel, configure the Redis servers with `tls-replication yes`.
+//
 // Unlike plain hiredis, this library verifies the server's host name by default. For the
 // server-side settings (tls-port, tls-auth-clients, tls-replication), see
 // https://redis.io/docs/latest/operate/oss_and_stack/management/security/encryption/

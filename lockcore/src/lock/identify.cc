@@ -6,6 +6,7 @@
 
 #include "lockcore/src/lock/resolved_options.h"
 #include "lockcore/src/redis/cluster_connection.h"
+#include "lockcore/src/redis/info_text.h"
 
 namespace holdfast {
 
@@ -52,6 +53,14 @@ void warn_of_denied_info(ClientContext& context, std::size_t node) {
                "allow INFO, or set probe_servers = false");
 }
 
+void warn_if_sentinel(ClientContext& context, std::size_t node, std::string_view server_section) {
+  const auto mode = info_field(server_section, "redis_mode");
+  if ((mode ? mode : info_field(server_section, "server_mode")) != "sentinel") return;
+  const std::string& name = context.endpoints()[node].name;
+  context.warn(name + " is a Sentinel, which stores no keys; list it as sentinel://" + name +
+               "/MASTER_NAME");
+}
+
 // Queries the server. Fails if the connection's generation is no longer `generation` afterwards.
 Task<bool> query_identity(const std::shared_ptr<ClientContext>& context, std::size_t node,
                           Link& link, std::uint64_t generation, Instant deadline) {
@@ -90,6 +99,7 @@ Task<bool> query_identity(const std::shared_ptr<ClientContext>& context, std::si
   if (!is_text(replies[0]) || !is_text(replies[1])) co_return false;
   if (context->has_safeguards() && !is_complete(replies)) co_return false;
   context->warn(eviction_warning(context->endpoints()[node].name, replies[2].reply.text));
+  warn_if_sentinel(*context, node, replies[0].reply.text);
   auto info = parse_server_info(replies[0].reply.text, replies[1].reply.text);
   link.identified = generation;
   link.identified_at = sent;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lockcore/src/async/quorum.h"
+#include "lockcore/src/lock/safeguards.h"
 #include "lockcore/src/redis/scripts.h"
 
 namespace holdfast {
@@ -129,6 +130,22 @@ void begin_backoff(const LeaseState& lease) {
   lease.context->fairness().begin(lease.key, lease.env().now(), delay);
 }
 
+Task<void> delete_in_background(std::shared_ptr<LeaseState> lease, std::size_t node,
+                                std::string token, Instant until, Duration delay = {});
+
+// Repeats a release that a planned failover may keep from the next master, until that has ended.
+// The promoted replica would otherwise keep the key for its whole TTL.
+void repeat_for_next_master(const std::shared_ptr<LeaseState>& lease, std::string token,
+                            Instant start, Instant until) {
+  // A planned failover takes one to two seconds, and so adds only a few requests.
+  constexpr Duration kPause = std::chrono::milliseconds(250);
+  until = end_of_retries(*lease, start, until);
+  if (lease->env().now() + kPause >= until) return;
+  lease->connections().begin_release();
+  lease->env().spawn(delete_in_background(lease, 0, std::move(token), until, kPause),
+                     ThreadRole::watchdog);
+}
+
 // Runs compare-and-delete on one node, and retries after errors until `until`. The caller must have
 // called LeaseConnections::begin_release().
 Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t node,
@@ -141,7 +158,9 @@ Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t nod
     call = {&kPublishingReleaseScript, {lease->key, lease->queue}, {token}};
   }
 
-  const Instant start = env.now();
+  const Safeguards safeguards(*lease, /*is_renewal=*/false);
+  const bool began_in_failover = safeguards.may_miss_next_master();
+  const Instant start = env.now(), limit = until;
   const Duration timeout = lease->resolved.request_timeout;
   // Allow one full request even if the process was paused after `until` was computed.
   until = std::max(until, start + timeout);
@@ -187,12 +206,18 @@ Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t nod
   if (!answered && lease->connections().uses_wait()) {
     co_await drain_connection(lease, std::move(link), start);
   }
+  if (answered && (began_in_failover || safeguards.may_miss_next_master())) {
+    repeat_for_next_master(lease, token, start, limit);
+  }
   lease->connections().end_release();
   co_return deletion;
 }
 
 Task<void> delete_in_background(std::shared_ptr<LeaseState> lease, std::size_t node,
-                                std::string token, Instant until) {
+                                std::string token, Instant until, Duration delay) {
+  if (delay > Duration::zero()) {
+    co_await Sleep(lease->env(), lease->env().now() + delay);
+  }
   co_await delete_on_node(std::move(lease), node, std::move(token), until, Awaited::no);
 }
 

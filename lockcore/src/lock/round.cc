@@ -222,6 +222,7 @@ Task<Vote<NodeReply>> Round::request_vote(std::shared_ptr<Round> round, std::siz
                             round->deadline());
     now = lease.env().now();
   }
+  round->safeguards_.reveal_outage(vote.value);
   round->emit_reply(node, vote.value, round_trip, now);
   round->apply(node, vote.value, lease.env().now());  // The observer may have been slow.
   vote.yes = vote.value.kind == ReplyKind::yes && (!renews || lease.votes().counts(node));

@@ -9,6 +9,10 @@ namespace holdfast {
 
 namespace {
 
+constexpr const char* kNobodyConfirms =
+    "no replica has confirmed the lock, and no majority of the Sentinels replies and reaches the "
+    "master; restore them, or set require_sentinel_majority = false";
+
 NodeReply failure_of(ReplyKind kind, std::string text) {
   return {.kind = kind, .text = std::move(text)};
 }
@@ -45,18 +49,26 @@ Replication Safeguards::replication() const {
   return configured();
 }
 
+FailoverStage Safeguards::failover(Duration max_age) const {
+  const ClientContext& context = *lease_.context;
+  const bool watches = context.deployment().wait_for_failover && lease_.node_count() == 1;
+  const auto sentinels = watches ? context.sentinels(0) : nullptr;
+  return sentinels ? sentinels->failover(max_age) : FailoverStage::none;
+}
+
+bool Safeguards::may_miss_next_master() const {
+  return failover(Sentinels::kEpochSpreadsWithin) == FailoverStage::promoting;
+}
+
 // Before the write is sent, an old fact does not count, because only sending refreshes it.
 std::optional<NodeReply> Safeguards::find_objection(std::size_t node, bool is_sent) const {
   const ClientContext& context = *lease_.context;
   const DeploymentOptions& deployment = context.deployment();
   const ReplyKind kind = is_sent ? ReplyKind::ineligible : ReplyKind::refused;
-  if (const auto sentinels = context.sentinels(node);
-      sentinels && deployment.wait_for_failover && lease_.node_count() == 1) {
-    const FailoverStage stage =
-        sentinels->failover(is_sent ? Sentinels::kEpochSpreadsWithin : Sentinels::kAnswerTtl);
-    if (is_renewal_ ? stage == FailoverStage::promoting : stage != FailoverStage::none) {
-      return failure_of(kind, "a Sentinel reports a failover in progress (wait_for_failover)");
-    }
+  const FailoverStage stage =
+      failover(is_sent ? Sentinels::kEpochSpreadsWithin : Sentinels::kAnswerTtl);
+  if (is_renewal_ ? stage == FailoverStage::promoting : stage != FailoverStage::none) {
+    return failure_of(kind, "a Sentinel reports a failover in progress (wait_for_failover)");
   }
   if (is_renewal_) return std::nullopt;
 
@@ -77,6 +89,9 @@ std::optional<NodeReply> Safeguards::find_objection(std::size_t node, bool is_se
   const auto left =
       std::chrono::ceil<std::chrono::seconds>(*restart + context.longest_lease() - now);
   if (left <= Duration::zero()) return std::nullopt;
+  lease_.context->warn(context.endpoints()[node].name +
+                       " has restarted, so no lock is granted until the leases that it may have "
+                       "lost are over; if it loses no write, set durable_nodes = true");
   NodeReply refusal =
       failure_of(kind, "has restarted, and a lease that it has lost may be valid for another " +
                            std::to_string(left.count()) +
@@ -99,6 +114,18 @@ bool Safeguards::must_meet_master(const NodeReply& answer) const {
   const ClientContext& context = *lease_.context;
   return answer.kind == ReplyKind::foreign && !is_renewal_ && context.is_cluster() &&
          waits_after_restart(context.deployment(), lease_.node_count());
+}
+
+void Safeguards::reveal_outage(NodeReply& answer) const {
+  if (answer.kind != ReplyKind::foreign || is_renewal_ || lease_.is_taken_over()) return;
+  const ClientContext& context = *lease_.context;
+  if (!context.deployment().require_sentinel_majority || lease_.node_count() > 1) return;
+
+  const auto sentinels = context.sentinels(0);
+  const bool has_replica = facts(0).replicas() == MasterFacts::Replicas::online;
+  if (sentinels && sentinels->lacks_majority() && !has_replica) {
+    answer = failure_of(ReplyKind::refused, kNobodyConfirms);
+  }
 }
 
 void Safeguards::reject_without_wait(NodeReply& answer, const std::string& error) const {
@@ -178,10 +205,7 @@ Task<NodeReply> Safeguards::await_majority(NodeReply answer, Instant deadline) c
   const Instant until = deadline - lease_.resolved.request_timeout / 20;
   const bool is_confirmed = co_await Sentinels::confirm_master(lease_.context->sentinels(0), until);
   if (is_confirmed) co_return answer;
-  co_return failure_of(
-      ReplyKind::unknown,
-      "no replica has confirmed the lock, and no majority of the Sentinels replies and "
-      "reaches the master; restore them, or set require_sentinel_majority = false");
+  co_return failure_of(ReplyKind::unknown, kNobodyConfirms);
 }
 
 }  // namespace holdfast

@@ -36,6 +36,11 @@ class Safeguards {
   // until `deadline` while `guard` allows it. Both `guard` and this object must outlive the task.
   Task<NodeReply> judge(std::size_t node, NodeReply answer, Instant deadline,
                         const ResendGuard& guard) const;
+  // Turns "taken" into a refusal while no write can be confirmed. The key is then only another
+  // waiter's doomed attempt, which must not make the outage look over.
+  void reveal_outage(NodeReply& answer) const;
+  // Returns true if a write may go to a master whose replica has already been promoted.
+  bool may_miss_next_master() const;
   // Makes `answer` the permanent failure of a server that has replied to WAIT with `error`.
   void reject_without_wait(NodeReply& answer, const std::string& error) const;
 
@@ -43,6 +48,7 @@ class Safeguards {
   const Replication& configured() const;
   bool may_await_replica() const;
   bool has_live_replica() const;
+  FailoverStage failover(Duration max_age) const;
   const MasterFacts& facts(std::size_t node) const;
   std::optional<NodeReply> find_objection(std::size_t node, bool is_sent) const;
   Task<NodeReply> await_replica(NodeReply answer, Instant deadline) const;

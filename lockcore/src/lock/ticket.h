@@ -12,13 +12,13 @@
 
 namespace holdfast {
 
-// The text is "v1/KEY_HASH/TOKEN/FENCING_TOKEN". Tickets of 0.8.0 start at TOKEN, and are accepted.
+// The text is "v1/KEY_HASH/TOKEN/FENCING_TOKEN".
 struct Ticket {
   static constexpr std::string_view kVersion = "v1/";
 
   std::string token;               // The value of the key.
   std::int64_t fencing_token = 0;  // Zero without fencing.
-  std::string key_hash = {};       // Empty in a ticket of 0.8.0.
+  std::string key_hash = {};
 
   // Returns the 32-bit FNV-1a hash in decimal. It only has to reveal a mistaken key.
   static std::string hash_of(std::string_view key) {
@@ -26,11 +26,10 @@ struct Ticket {
     for (const char byte : key) hash = (hash ^ static_cast<unsigned char>(byte)) * 16'777'619;
     return std::to_string(hash);
   }
-  bool is_for(std::string_view key) const { return key_hash.empty() || key_hash == hash_of(key); }
+  bool is_for(std::string_view key) const { return key_hash == hash_of(key); }
 
   std::string text() const {
-    const std::string prefix = key_hash.empty() ? "" : std::string(kVersion) + key_hash + "/";
-    return prefix + token + "/" + std::to_string(fencing_token);
+    return std::string(kVersion) + key_hash + "/" + token + "/" + std::to_string(fencing_token);
   }
 
   // Returns true if `text` starts with a version that this one does not know.
@@ -41,12 +40,11 @@ struct Ticket {
 
   // Returns nullopt unless `text` has the form that text() gives.
   static std::optional<Ticket> parse(const std::string_view whole) {
-    std::string_view text = whole, hash;
-    if (text.starts_with(kVersion)) {
-      text.remove_prefix(kVersion.size());
-      hash = text.substr(0, text.find('/'));
-      text.remove_prefix(std::min(text.size(), hash.size() + 1));
-    }
+    if (!whole.starts_with(kVersion)) return std::nullopt;
+    std::string_view text = whole.substr(kVersion.size());
+    const std::string_view hash = text.substr(0, text.find('/'));
+    text.remove_prefix(std::min(text.size(), hash.size() + 1));
+
     const std::size_t slash = text.find('/');
     if (slash == text.npos) return std::nullopt;
     Ticket ticket{std::string(text.substr(0, slash)), 0, std::string(hash)};

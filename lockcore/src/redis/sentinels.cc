@@ -458,12 +458,14 @@ void Sentinels::warn_of_dissent(const Survey& survey) {
     // One survey can fail because this process was paused.
     if (!minority_since_) minority_since_ = env_.now();
     if (survey.started - *minority_since_ < kAnswerTtl) return;
+    lacks_majority_ = true;
     return warn("no majority of the Sentinels of '" + master_.name +
                 "' replies, so the client may miss a failover, or none may be possible; restore "
                 "them, or run SENTINEL RESET on the others if they were removed");
   }
 
   minority_since_.reset();
+  lacks_majority_ = false;
   for (const SentinelReport& report : reports) {
     if (is_member(report)) continue;
     warn("Sentinel " + report.name + " reports another master for '" + master_.name +

@@ -94,6 +94,8 @@ class Sentinels : public std::enable_shared_from_this<Sentinels> {
   FailoverStage failover(Duration max_age) const;
   // Returns true if a majority regards all replicas of the master as down.
   bool are_replicas_down() const noexcept { return are_replicas_down_; }
+  // Returns true if no majority has replied to any survey for more than kAnswerTtl.
+  bool lacks_majority() const noexcept { return lacks_majority_; }
 
   void join(Follower& follower) { followers_.push_back(&follower); }
   void leave(Follower& follower) noexcept { std::erase(followers_, &follower); }
@@ -137,7 +139,7 @@ class Sentinels : public std::enable_shared_from_this<Sentinels> {
   std::optional<SentinelReport> known_;  // A member's latest report of the client's master.
   Instant known_at_{};                   // When that was asked for.
   bool is_master_gone_ = false;          // It has failed its latest ROLE check.
-  bool are_replicas_down_ = false;
+  bool are_replicas_down_ = false, lacks_majority_ = false;
   Instant asked_at_{};
   Instant members_due_{};                  // When to ask for the other Sentinels again.
   std::optional<Instant> minority_since_;  // Since when no majority has replied.

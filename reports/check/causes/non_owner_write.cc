@@ -5,7 +5,7 @@
 // A key belongs to the client that set it, even if all clients use the same token. A single process
 // violates the check if one of its grants overwrites or deletes the key of another that has not
 // been released. A library may queue commands and send them during a later call, so except for the
-// lock core, that other grant must be holding the lock, and be known to own the key.
+// lock core, that other grant must be holding the lock.
 //
 // Not checked if no lock key was set or acquire was called fewer than two times.
 #include <algorithm>
@@ -14,18 +14,6 @@
 
 namespace holdfast::check {
 namespace {
-
-// Returns true if the key counts for its grant only by a guess: an unknown caller in the driver's
-// process set it, and the grant did not return that token.
-bool is_owner_guessed(const CheckContext& context, const KeySpan& key) {
-  const Grant& owner = context.grant(key.grant);
-  const Event& set = context.event(key.opened);
-  const bool shares_process =
-      std::ranges::any_of(context.history.setup.callers, [&](const history::Caller& one) {
-        return context.timeline.same_process(one.client, owner.actor);
-      });
-  return shares_process && !owner.records_requests && set.caller == 0 && key.token != owner.token;
-}
 
 // Returns true if the command behind a deletion counts for the key's owner and has its token. The
 // deletion itself may count for another caller that was releasing at that time.
@@ -42,7 +30,7 @@ bool is_sent_by_owner(const CheckContext& context, EventIndex deletion, const Ke
 // Returns true if a client's write to its own key `before` came from another of its grants.
 bool own_grants_differ(const CheckContext& context, const KeyWrite& write, const KeySpan& before) {
   const Event& event = context.event(write.event);
-  if (before.grant == 0 || is_owner_guessed(context, before)) return false;
+  if (before.grant == 0) return false;
   const Grant& owner = context.grant(before.grant);
   const bool holds = owner.acquired && owner.returned.event < write.event &&
                      write.event < std::min(owner.release_called.event, owner.section_end);

@@ -103,6 +103,13 @@ struct Record : check::Timeline {
   // Returns the grant's latest key on `node` that was set before `index`, even if it was gone by
   // then, or null.
   const StoredKey* last_own_key(history::NodeId node, const Grant& grant, EventIndex index) const;
+  // Returns true if the server loads the key again. The simulator drops every key at a crash.
+  bool returns_after_drop(const StoredKey& key) const {
+    return std::ranges::any_of(keys, [&](const StoredKey& copy) {
+      return copy.node == key.node && copy.token == key.token &&
+             copy.set.event > key.removed.event && event(copy.set.event).actor == 0;
+    });
+  }
   bool has_ttl(const StoredKey& key) const {
     return key_spans[key.last_span].deadline != history::kNoTtl;
   }

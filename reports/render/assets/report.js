@@ -35,6 +35,18 @@
     target.scrollIntoView({ block: target.matches("tr") ? "center" : "start" });
   }
 
+  // A run's page may have been copied alone, so it links to other files only if the index opened it.
+  const isAlone = document.getElementById("timeline") && location.search !== "?index";
+  for (const link of document.querySelectorAll("a[href]:not([href^='#'])")) {
+    const file = link.getAttribute("href");
+    if (isAlone) {
+      link.removeAttribute("href");
+      if (link.matches("nav a")) link.textContent = file === "index.html" ? "" : file;
+    } else if (file.endsWith(".html") && file !== "index.html") {
+      link.search = "index";
+    }
+  }
+
   // A page from a plain HTTP server has no clipboard, so the reader gets the selected text.
   const copy = document.getElementById("copy");
   copy?.removeAttribute("hidden");
@@ -53,6 +65,8 @@
     form.hidden = false;
     form.addEventListener("submit", (event) => event.preventDefault());
     form.addEventListener("input", applyFilter);
+    // On the way back, a browser fills in the form again only after this script has run.
+    addEventListener("pageshow", () => setTimeout(applyFilter));
     applyFilter();
   }
   for (const type of ["load", "hashchange"]) addEventListener(type, () => reveal(location.hash));

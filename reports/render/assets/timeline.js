@@ -12,6 +12,7 @@
   const lanes = figure.select(".lanes").classed("zoomable", true);
   const ruler = figure.select(".ruler");
   const causeLinks = new Set(d3.selectAll("#causes a").nodes().map((link) => link.hash));
+  const isZoomed = () => d3.zoomTransform(lanes.node()).k > 1;
   const clamp = (value, low, high) => Math.max(low, Math.min(high, value));
   const intersect = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
 
@@ -66,6 +67,10 @@
         const x = zoomed(position(time));
         if (x > (ticks.length ? ticks.at(-1).x + spacing * 0.8 : -0.02) && x <= 100) ticks.push({ time, x });
       }
+    }
+    // On a narrow plot, all pieces can be too short for a round time.
+    if (ticks.length < 2 && !isZoomed()) {
+      ticks.splice(0, 1, ...[knots[0], knots.at(-1)].map(([time, x]) => ({ time: Number(time.toPrecision(4)), x })));
     }
     ruler.selectAll(".tick").data(ticks)
       .join((enter) => enter.append("a").attr("class", "tick").call((tick) => tick.append("i")))
@@ -136,7 +141,8 @@
   }
 
   // Pushes overlapping labels to the right, then pulls them back inside `edge`. Returns those shown.
-  // In a full lane, the label of a cause hides its neighbours. It is never hidden itself.
+  // The labels are in the order of time, and stay so. In a full lane, the label of a cause
+  // hides its neighbours. It is never hidden itself.
   function spread(row, edge) {
     let end = -Infinity;
     const isFull = row.length > 10;
@@ -144,7 +150,7 @@
     const causes = row.filter(({ node }) => causeLinks.has(node.parentNode.hash));
     const [plotLeft, plotRight] = plotEdges();
     const isTooNarrow = row.reduce((sum, { box }) => sum + box.width, 0) > plotRight - plotLeft;
-    const shown = row.sort((a, b) => a.box.left - b.box.left).filter((label) => {
+    const shown = row.filter((label) => {
       label.x = Math.max(label.box.left, end);
       const coversCause = causes.some(({ box }) => label.x < box.right && box.left < label.x + label.box.width);
       const hasNoRoom = label.x - label.box.left > limit || (isFull && coversCause) ||
@@ -210,7 +216,9 @@
     ArrowLeft: () => panBy(100),
     ArrowRight: () => panBy(-100),
   };
-  lanes.call(zoom).on("keydown", () => keys[d3.event.key]?.());
+  // One finger scrolls the page, unless there is a zoomed view to pan.
+  zoom.filter(() => !d3.event.button && (d3.event.touches?.length !== 1 || isZoomed()));
+  lanes.call(zoom).style("touch-action", "pan-y").on("keydown", () => keys[d3.event.key]?.());
   figure.select(".zoom").property("hidden", false);
   figure.select("#zoom-in").on("click", keys["+"]);
   figure.select("#zoom-out").on("click", keys["-"]);

@@ -1,4 +1,4 @@
-# One member of an etcd cluster. "Add a backend" in architecture.md has the actions and variables.
+# One member of an etcd cluster. scripted_backend.h has the actions and variables.
 set -euo pipefail
 unset "${!ETCD@}"
 url=http://127.0.0.1

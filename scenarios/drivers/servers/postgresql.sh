@@ -1,4 +1,4 @@
-# A PostgreSQL primary or standby. "Add a backend" in architecture.md has the actions and variables.
+# A PostgreSQL primary or standby. scripted_backend.h has the actions and variables.
 set -euo pipefail
 unset "${!PG@}"
 export LC_ALL=C PGDATA=$SERVER_DATA PGHOST=127.0.0.1 PGUSER=holdfast PGDATABASE=postgres

@@ -1,4 +1,4 @@
-# One member of a ZooKeeper ensemble. "Add a backend" in architecture.md has the actions and variables.
+# One member of a ZooKeeper ensemble. scripted_backend.h has the actions and variables.
 set -euo pipefail
 jars=/usr/share/java
 

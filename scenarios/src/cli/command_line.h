@@ -39,6 +39,9 @@ extern std::string program_name;
 // Returns `path` as an argument of such a command. In CI, a path in the checkout becomes relative.
 std::string path_word(const std::string& path);
 
+// Returns the option with which such a command leaves the report in the folder `out` whole.
+std::string replay_out_option(const std::string& out);
+
 // Set by SIGINT and SIGTERM. Long-running work polls this flag.
 extern std::atomic<bool> interrupted;
 

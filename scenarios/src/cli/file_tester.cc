@@ -151,6 +151,7 @@ suite::TestSetup FileTester::setup_for_fixes(search::SearchOptions options) cons
   std::string command = program_name + " test " + path_word(subject_.scenario.file);
   if (!options_.save_in.empty()) command += " --save-in " + model::shell_word(options_.save_in);
   if (options_.strict) command += " --strict";
+  command += replay_out_option(options_.out);
   return {subject_,           job,     baseline_,      options_.rows, options_.save_in,
           std::move(options), command, options_.strict};
 }
@@ -240,8 +241,9 @@ void FileTester::plan_table(engine::Share share) {
   };
   if (!util::run_unless([this] { return has_used(0.75); }, make)) return;
 
-  for (const std::uint64_t form : table_->forms_in(share)) table_effort_ += table_->effort(form);
-  progress_.expect_table(share.stride == 1 ? table_->rows() : 0, table_effort_);
+  double effort = 0;
+  for (const std::uint64_t form : table_->forms_in(share)) effort += table_->effort(form);
+  progress_.expect_table(share.stride == 1 ? table_->rows() : 0, effort);
 }
 
 search::Interlude FileTester::required_rows() {
@@ -292,9 +294,10 @@ void FileTester::add_table(const TestShare* merged, suite::TestResult& done) {
                        {options.jobs, {}, options.should_stop}, work);
 
   done.missing_rows = table_->missing_rows();
-  done.lacks_required_row = std::ranges::any_of(
-      done.missing_rows, [this](suite::Row id) { return is_required(subject_.scenario, id); });
   done.table = std::move(*table_).table();
+  done.skips_search = options_.rows.has_value();
+  done.unchecked_limits =
+      suite::unchecked_limits(subject_.scenario, *done.table, done.missing_rows);
   if (std::ranges::none_of(done.table->rows, &suite::TableRow::applies)) return done.table.reset();
   name_evidence(options_.out, subject_, *done.table);
 
@@ -313,7 +316,7 @@ void FileTester::add_table(const TestShare* merged, suite::TestResult& done) {
 // Tests fixes for the missed requirements, unless the test has left out rows.
 void FileTester::add_fixes(suite::TestResult& done) const {
   const search::SearchOptions options = unlimited_options();
-  progress_.expect_only(done.misses_requirement() ? 2 * table_effort_ : 0);
+  progress_.expect_only(0);  // Nothing tells how many candidates will be needed.
   const auto test = [&] { suite::add_fixes(setup_for_fixes(options), done); };
   if (done.missing_rows.empty() && util::run_unless(options.should_stop, test)) return;
   for (suite::TableRow& row : done.table->rows) row.has_untested_fixes = true;
@@ -360,8 +363,9 @@ void FileTester::judge_and_save(search::ExplainedExample& example) {
     if (is_in_ci() && options_.finding.empty()) {
       words = path_word(subject_.scenario.file) + options_.search_words;
     }
-    example.run.reproduce =
-        program_name + " test " + words + model::as_options(subject_.scenario.overrides);
+    example.run.reproduce = program_name + " test " + words +
+                            model::as_options(subject_.scenario.overrides) +
+                            replay_out_option(options_.out);
   } catch (const std::runtime_error& error) {
     if (std::exchange(has_failed_to_save_, true)) return;
     has_environment_failure =

@@ -87,7 +87,6 @@ class FileTester {
   Clock::time_point start_ = Clock::now();
 
   std::optional<suite::TableMaker> table_;
-  double table_effort_ = 0;
   bool has_required_rows_ = false;  // The search has come as far as those.
   // The required forms that are under way, and the share of the time that the others have taken.
   std::atomic<int> running_forms_ = 0;

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include <holdfast/version.h>
@@ -22,6 +23,7 @@
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/engine/measured_settings.h"
 #include "scenarios/src/model/enum_names.h"
+#include "scenarios/src/model/files/checkout.h"
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/model/files/trust.h"
 #include "scenarios/src/model/files/user_text.h"
@@ -246,6 +248,17 @@ std::vector<Scenario> parse_all(const RunOptions& options) {
 
   if (failed) throw Exit{kBadInput};
   return scenarios;
+}
+
+// Names the scenarios that share a name after their paths, as in "orders-pause".
+void name_namesakes(std::vector<Scenario>& scenarios) {
+  std::multiset<std::string> names;
+  for (const Scenario& one : scenarios) names.insert(one.name);
+  for (Scenario& one : scenarios) {
+    if (names.count(one.name) == 1) continue;
+    std::filesystem::path path = model::path_in_checkout(one.file);
+    one.name = report::file_name(path.replace_extension().lexically_normal().string());
+  }
 }
 
 // Says how long a live run will take, if the user might otherwise think that it hangs.
@@ -483,6 +496,7 @@ int write_results(report::Report& report, const RunOptions& options) {
 int run_command(const Arguments& arguments, Sharding& sharding) {
   const auto options = parse_run_options(arguments, sharding);
   auto scenarios = parse_all(options);
+  name_namesakes(scenarios);
   for (Scenario& one : scenarios) one.max_events = options.max_events.value_or(one.max_events);
   for (Scenario& one : scenarios) choose_worlds(one, options);
   if (!validate_scenarios(scenarios, options)) return kBadInput;

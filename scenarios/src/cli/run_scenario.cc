@@ -17,9 +17,11 @@ using model::Scenario;
 
 namespace {
 
-std::string command(const Scenario& scenario, const replay::Settings& overrides) {
+std::string command(const Scenario& scenario, const RunOptions& options,
+                    const replay::Settings& overrides) {
   return fmt::format("{} run {}", program_name,
-                     path_word(scenario.file) + model::as_options(overrides) + allow_exec_option());
+                     path_word(scenario.file) + model::as_options(overrides) + allow_exec_option() +
+                         replay_out_option(options.out));
 }
 
 std::string budget_option(const Scenario& scenario) {
@@ -27,23 +29,24 @@ std::string budget_option(const Scenario& scenario) {
   return is_default ? "" : fmt::format(" --max-events {}", scenario.max_events);
 }
 
-std::string reproduce_simulated(const Scenario& scenario, std::uint64_t seed) {
-  return fmt::format("{} --seed {} --seeds 1{} --explain", command(scenario, scenario.overrides),
-                     seed, budget_option(scenario));
+std::string reproduce_simulated(const Scenario& scenario, const RunOptions& options,
+                                std::uint64_t seed) {
+  return fmt::format("{} --seed {} --seeds 1{} --explain",
+                     command(scenario, options, scenario.overrides), seed, budget_option(scenario));
 }
 
-std::string apply_fix(const Scenario& scenario, const replay::Settings& overrides,
-                      std::uint64_t seeds) {
+std::string apply_fix(const Scenario& scenario, const RunOptions& options,
+                      const replay::Settings& overrides, std::uint64_t seeds) {
   // The built-in lock, which can stand in for a driver, has another default.
   const bool is_default = seeds == scenario.seeds && !overrides.contains("/lock");
-  return command(scenario, overrides) + (is_default ? "" : fmt::format(" --seeds {}", seeds)) +
-         budget_option(scenario);
+  return command(scenario, options, overrides) +
+         (is_default ? "" : fmt::format(" --seeds {}", seeds)) + budget_option(scenario);
 }
 
 // Returns the command that repeats a live run. It has no seed, because live runs are not
 // deterministic.
 std::string live_rerun_command(const Scenario& scenario, const RunOptions& options) {
-  std::string text = command(scenario, scenario.overrides) + " --world live";
+  std::string text = command(scenario, options, scenario.overrides) + " --world live";
   if (options.scale) text += fmt::format(" --scale {}", *options.scale);
   for (std::size_t i = 0; i < options.redis.size(); ++i) {
     Endpoint server = options.redis[i];
@@ -85,8 +88,9 @@ report::ScenarioResult evaluate_tally(const Scenario& scenario, const RunOptions
       .seeds = options.seeds.value_or(scenario.seeds),
       .trace = options.trace,
       .always_test_fixes = options.explain,
-      .rerun_command = [&](std::uint64_t seed) { return reproduce_simulated(scenario, seed); },
-      .fix_command = std::bind_front(apply_fix, std::cref(scenario))};
+      .rerun_command =
+          [&](std::uint64_t seed) { return reproduce_simulated(scenario, options, seed); },
+      .fix_command = std::bind_front(apply_fix, std::cref(scenario), std::cref(options))};
   return run::simulated_result(scenario, plan, tally, interrupted);
 }
 

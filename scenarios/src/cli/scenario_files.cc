@@ -268,6 +268,12 @@ std::string path_word(const std::string& path) {
       is_of_runner ? fs::path(path).lexically_proximate(fs::current_path()).string() : path));
 }
 
+std::string replay_out_option(const std::string& out) {
+  // The reader of a CI log lacks the runner's folders.
+  const fs::path folder = is_in_ci() && out.starts_with('/') ? "reports-out" : out;
+  return " --out " + model::shell_word((folder / "replay").string());
+}
+
 ProjectFiles project_files(const std::string& path) {
   ProjectFiles found;
   const bool is_folder = fs::is_directory(path);

@@ -119,12 +119,13 @@ void name_evidence(const std::string& out, const plan::Subject& subject, suite::
     const bool is_blocked = one.run.explanation.blockage.has_value();
     if (is_blocked) command += " --set max_blocked=" + model::duration_literal(one.max_blocked);
     command += one.run.is_trace && !is_blocked ? " --trace" : " --explain";
+    command += replay_out_option(out);
   };
 
   for (suite::TableRow& row : table.rows) {
-    row.replay =
-        fmt::format("{} test {} --row {}{}", program_name, path_word(subject.scenario.file),
-                    model::shell_word(row.name()), model::as_options(settings));
+    row.replay = fmt::format("{} test {} --row {}{}{}", program_name,
+                             path_word(subject.scenario.file), model::shell_word(row.name()),
+                             model::as_options(settings), replay_out_option(out));
     for (suite::CellEvidence& one : row.evidence) name_run(one);
     for (suite::TableRow& form : row.forms) std::ranges::for_each(form.evidence, name_run);
   }

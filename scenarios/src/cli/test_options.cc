@@ -279,7 +279,7 @@ std::set<suite::Row> read_rows(const po::variables_map& values, const TestOption
     for (const std::string& name : names) {
       if (std::ranges::count(known, name) > 0) continue;
       bad_input(fmt::format(R"(--row: the table of {} has no row "{}"{})", file, name,
-                            suite::row_suggestion(name, known)));
+                            model::suggestion(name, known)));
     }
   }
 

@@ -1,4 +1,13 @@
 // The interface between a scenario's client program and the lock implementation under test.
+//
+// Most locks need only a protocol file or a driver. To build a new kind into the program:
+//
+// 1. Implement LockDriver, and LockLibrary, which gives each caller in a process its own driver.
+//    Use only Env and RedisClient, so that the lock runs in both worlds.
+// 2. Add it to the variant in LockSpec, and construct it in make_lock_library(). Add a setting that
+//    selects it to the parser, the schema and format.md.
+// 3. In lock_claims.cc, declare what it promises its holders, and which events it records. Those
+//    LockClaims are all that the checker knows about a lock.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,20 @@
 // The table of fault kinds.
+//
+// To add a kind, take these steps. The scheduler already handles triggers, durations, faults that
+// overlap, and the events in the history.
+//
+// 1. Define a struct with its options in model.h, and add it to the variant Fault. The compiler
+//    then reports each visitor that does not handle it.
+// 2. Add a row to this table, at the same position as in the variant. Its Symptom selects the
+//    fault's events, from which the contract decides which harm the fault can explain. Read its
+//    options in read/read_fault_options.cc, and write them in write/write.cc.
+// 3. Start and end it in sim_injector.cc and live_injector.cc. If a live run cannot inject it, say
+//    why in live_limitation(). If it has nothing to undo, add it to is_instantaneous().
+// 4. Add it to the schema, to faults.md, and in tests/ to injector_contract_test.cc,
+//    vacuous_faults_test.cc, run/settings.json and random/guarantees.cc.
+// 5. For random runs, add a generator to plan/random_faults.cc. To make it part of every test, add
+//    it to plan/fault_menu.h, which is tried at each command, or to plan/situations.h. Those and
+//    the table build a failover, a restart or an eviction from the same plan/incidents.h.
 #pragma once
 
 #include <concepts>

@@ -12,7 +12,8 @@ bool GuardedSpec::is_task() const {
 
 bool GuardedSpec::is_protected() const {
   if (protection == history::Protection::idempotency_key) return is_task();
-  return rests_on_read(protection) ? !has_blind_writes : fencing && fence_reads;
+  if (rests_on_read(protection)) return !has_blind_writes;
+  return fencing && fence_reads && !repeats_task;
 }
 namespace {
 

@@ -133,10 +133,13 @@ struct GuardedSpec {
   std::vector<std::string> guarded_by = {};  // The lock keys that protect this resource.
   history::Protection protection = history::Protection::none;  // Never together with `fencing`.
   bool has_blind_writes = false;  // Some write to it does not depend on a read.
+  bool repeats_task = false;      // A later holder would run its task again.
   Origin origin = {};
 
   // Returns true if all writes are runs of one task. Otherwise each is a job of its own.
   bool is_task() const;
+  // Returns true if a test's job must not read, which would earn it a protection that it lacks.
+  bool is_written_unread() const { return rests_on_read(protection) && has_blind_writes; }
   // Returns true if the resource checks everything that two holders could do to it.
   bool is_protected() const;
 };
@@ -397,7 +400,7 @@ constexpr Direction reversed(Direction direction) {
   return direction == Direction::to_server ? Direction::to_client : Direction::to_server;
 }
 
-// The fault kinds. scenarios/docs/faults.md describes them, and architecture.md explains how to add
+// The fault kinds. scenarios/docs/faults.md describes them, and fault_kinds.h explains how to add
 // one.
 struct Pause {
   std::optional<ThreadRole> thread = {};  // Pauses only this thread of a client.

@@ -3,7 +3,7 @@
 //   fact     := NAME event [at least N times] [relation] | NAME never event [relation]
 //   relation := while NAME is STATE | (before | after) (NAME event | DURATION)
 //
-// scenarios/docs/format.md defines the events and states.
+// scenarios/scenario.schema.json defines the events and states.
 #pragma once
 
 #include <optional>

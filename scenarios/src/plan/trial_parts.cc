@@ -26,8 +26,7 @@ ClientSpec TrialParts::client(const char* name, Ms start, Ms wait, Duration leng
   std::vector<Step> steps;
   if (start > Ms::zero()) steps.push_back({.kind = sleep, .duration = start});
   steps.push_back(acquire_step(wait));
-  // A read would earn the resource a protection that the file's own jobs do not have.
-  if (resource != nullptr && !(rests_on_read(resource->protection) && resource->has_blind_writes)) {
+  if (resource != nullptr && !resource->is_written_unread()) {
     steps.push_back({read, resource->name});
   }
   steps.push_back({.kind = work, .duration = length});

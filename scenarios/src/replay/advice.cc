@@ -50,8 +50,7 @@ std::string advice_for_moved_name(const history::History& history, const check::
   }
   if (has_moved && finding.is(check::Excuse::failover) && masters.size() > 1) {
     return "The old master still took writes after the host name had moved. Stop or demote it "
-           "before "
-           "the name moves, and make the resource check fencing tokens.";
+           "before the name moves, and make the resource check fencing tokens.";
   }
   return "";
 }
@@ -76,21 +75,26 @@ std::string advice_without_fix(const Scenario& scenario, const report::Violation
   const std::optional<Remedy> remedy = usual_remedy(finding.excuse);
   if (is_wait || !remedy) return untested(usual);
 
+  const bool is_fenced = !scenario.guarded.empty() &&
+                         std::ranges::all_of(scenario.guarded, &model::GuardedSpec::fencing);
+  const bool is_intact = !has_damage(run.check_result) &&
+                         run.check_result[check::Check::token_order].state != State::violated;
+  if (is_fenced && is_intact) {
+    return "Fencing already protects this data. Make sure that all other work under the lock "
+           "checks the token too.";
+  }
+  if (is_intact && !scenario.guarded.empty() &&
+      std::ranges::all_of(scenario.guarded, &model::GuardedSpec::is_protected)) {
+    return "The store already protects this data. Make sure that all other work under the lock "
+           "has such a check too.";
+  }
+
   const bool is_available = applies(scenario, *remedy);
   const bool has_failed = is_available && !fixes.empty();
   if (remedy == Remedy::fencing) {
-    const bool is_fenced = !scenario.guarded.empty() &&
-                           std::ranges::all_of(scenario.guarded, &model::GuardedSpec::fencing);
-    const bool is_intact = !has_damage(run.check_result) &&
-                           run.check_result[check::Check::token_order].state != State::violated;
-    if (is_fenced && is_intact) {
-      return "Fencing already protects this data. Make sure that all other work under the lock "
-             "checks the token too.";
-    }
-    if (is_intact && !scenario.guarded.empty() &&
-        std::ranges::all_of(scenario.guarded, &model::GuardedSpec::is_protected)) {
-      return "The store already protects this data. Make sure that all other work under the lock "
-             "has such a check too.";
+    if (is_fenced && !is_intact &&
+        std::ranges::none_of(scenario.guarded, &model::GuardedSpec::fence_reads)) {
+      return untested("Let each read advance the highest token that the resource has seen.");
     }
     if (has_failed && is_intact) {
       return usual + " Fencing would protect the data, but does not change this run.";
@@ -160,6 +164,13 @@ void advise(const Scenario& scenario, report::ViolationRun& run) {
 }
 
 std::string why_unprotected(const model::GuardedSpec& resource) {
+  if (resource.repeats_task && (resource.fencing || rests_on_read(resource.protection))) {
+    return "Only an idempotency key stops a finished job from running again.";
+  }
+  if (resource.fencing && !resource.fence_reads) {
+    return resource.name +
+           " checks fencing tokens only on writes. It must check them on reads too.";
+  }
   if (resource.protection == history::Protection::none || resource.is_protected()) return "";
   if (rests_on_read(resource.protection)) {
     return fmt::format(

@@ -157,6 +157,19 @@ class CauseSearch {
 
     simulated::SimRun run(variant);
     const check::CheckResult& result = run.run(run_.history.setup.seed, omitted);
+
+    // The report also tells what else went wrong between the same two acquires at that moment.
+    const auto is_companion = [&](const Finding& one) {
+      return one.second_grant != 0 && one.overlap.begin <= violation_.overlap.begin &&
+             std::minmax(one.first_grant, one.second_grant) ==
+                 std::minmax(violation_.first_grant, violation_.second_grant);
+    };
+    const auto has_vanished = [&](check::Check other) {
+      return result[other].findings.empty() &&
+             std::ranges::any_of(run_.check_result[other].findings, is_companion);
+    };
+    if (std::ranges::any_of(check::kBySeverity, has_vanished)) return false;
+
     return std::ranges::any_of(result[violation_.check].findings, [&](const Finding& one) {
       return is_same_violation(scenario_, one, violation_) &&
              violation_.persists_as(diagnose(report::Record(run.history()), one));

@@ -74,7 +74,7 @@ bool acquire_mentions(const model::Protocol& protocol, std::string_view text) {
 std::string use_fencing(Edit& edit) {
   if (!worlds::all_claim(edit.scenario, &history::LockClaims::can_fence)) return "";
   for (const model::GuardedSpec& resource : edit.scenario.guarded) {
-    if (resource.fencing && resource.fence_reads) continue;
+    if ((resource.fencing && resource.fence_reads) || resource.repeats_task) continue;
     edit.set(resource, "fencing", true);
     if (resource.protection != Protection::none) edit.set(resource, "protection", "none");
   }

@@ -357,6 +357,7 @@ void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
     explanation.transcript = report::transcribe(report::Record(run.history), &explanation.finding,
                                                 explanation.command, background);
   }
+  show_failed_comparison(scenario, run);
   show_stuck_lock(scenario, run);
   if (has_bug) add_lines(run, stacks);
 }

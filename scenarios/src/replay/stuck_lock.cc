@@ -23,7 +23,7 @@ class StuckLock {
   explicit StuckLock(report::ViolationRun& run)
       : record_(run.history),
         finding_(run.explanation.finding),
-        transcript_(run.explanation.transcript) {
+        rows_(run.explanation.transcript.rows) {
     // A waiter that polls knows only the state that its last command has met.
     const Nanos pause = check::longest_pause_of_waiter(waiter_.setup->ttl, waiter_.setup->poll);
     if (!polls_.empty() && polls_.back()->ran >= std::max<Nanos>(0, at_ - pause)) {
@@ -44,26 +44,35 @@ class StuckLock {
     }
     if (const report::Grant* const owner = find_owner(write)) add_release(*owner);
     add_waiter();
-    name_values(record_, transcript_);
   }
 
  private:
   using Nanos = history::Nanos;
   using Row = report::Transcript::Row;
 
+  // Returns the waiter's latest acquire at the time of the harm, which may lie between two tries.
+  const report::Grant& call_at_harm() const {
+    const report::Grant* call = record_.grant(finding_.first_grant);
+    if (call->called.at <= finding_.harmed_at()) return *call;
+    for (const report::Grant& one : record_.all_grants()) {
+      const bool is_same_wait = one.actor == call->actor && one.lock == call->lock;
+      if (is_same_wait && one.called.at <= finding_.harmed_at()) call = &one;
+    }
+    return *call;
+  }
+
   void add(Row::Kind kind, std::string text, const history::Message* command = nullptr) {
-    Row& row = rows_.emplace_back(Row{finding_.harmed_at(), kind, std::move(text)});
+    Row& row =
+        rows_.emplace_back(Row{finding_.harmed_at(), kind, value_names_.in(std::move(text))});
     if (command == nullptr) return;
     row.message = static_cast<std::size_t>(command - record_.history.messages.data());
   }
 
-  bool is_polled(const simulated::ServerKey& key) const {
+  static bool names(const history::Message& command, const simulated::ServerKey& key) {
     const auto names_it = [&](const std::string& text) {
       return (text + " ").find(" " + key.name + " ") != std::string::npos;
     };
-    return std::ranges::any_of(polls_, [&](const history::Message* poll) {
-      return names_it(poll->text) || std::ranges::any_of(poll->calls, names_it);
-    });
+    return names_it(command.text) || std::ranges::any_of(command.calls, names_it);
   }
 
   // Adds the lock's keys on one server, first those that the waiter asks about. Returns the last
@@ -87,8 +96,10 @@ class StuckLock {
       add(Row::Kind::command, server + " has no key that can block the lock");
     }
     std::ranges::stable_sort(keys, std::greater(), [&](const simulated::ServerKey& key) {
+      const auto asks_for_it = [&](const history::Message* poll) { return names(*poll, key); };
       return std::tuple(report::contains(waiter_.setup->keys, key.name) || key.name == lock_,
-                        is_polled(key), key.name.find(lock_) != std::string::npos);
+                        std::ranges::any_of(polls_, asks_for_it),
+                        key.name.find(lock_) != std::string::npos);
     });
     const auto is_lock = [&](const auto& key) {
       return report::contains(waiter_.setup->keys, key.name);
@@ -103,7 +114,18 @@ class StuckLock {
       add(Row::Kind::command,
           fmt::format("{} has {}", server, report::counted(keys.size() - kMostKeys, "other key")));
     }
-    return keys.empty() ? nullptr : command_behind(record_, keys.front().write);
+    return keys.empty() ? nullptr : last_write(keys.front());
+  }
+
+  // Returns the command that the server has noted for the key, or null if no client has sent it.
+  const history::Message* last_write(const simulated::ServerKey& key) const {
+    for (const history::Message& one : record_.history.messages | std::views::reverse) {
+      const bool has_run = one.client != 0 && one.ran >= 0 && one.ran <= at_;
+      if (has_run && one.node == key.node && one.number == key.command) {
+        return one.writes && names(one, key) ? &one : nullptr;
+      }
+    }
+    return nullptr;
   }
 
   void add_key(const std::string& server, const simulated::ServerKey& key) {
@@ -116,11 +138,10 @@ class StuckLock {
     if (deadline == history::kNoTtl) text += ", without a TTL";
     if (deadline >= at_) text += ", which expires at " + report::seconds(deadline);
 
-    const history::Message* const write = command_behind(record_, key.write);
+    const history::Message* const write = last_write(key);
     if (write != nullptr) {
-      text += fmt::format("; {} last {} at {}, with {}", sender_text(*write),
-                          key.write.is(history::Kind::key_set) ? "wrote it" : "changed its TTL",
-                          report::seconds(key.write.at), command_word(*write));
+      text += fmt::format("; {} last changed it at {}, with {}", sender_text(*write),
+                          report::seconds(write->ran), command_word(*write));
     }
     add(Row::Kind::command, text, write);
   }
@@ -138,9 +159,8 @@ class StuckLock {
   // Returns the acquire whose key the diagnosis blames, or else the one behind `write` if it
   // has crashed or nobody has held the lock, or else the last holder. May return null.
   const report::Grant* find_owner(const history::Message* write) const {
-    if (finding_.grant != 0 && finding_.grant != waiter_.index) {
-      return &record_.grants[finding_.grant];
-    }
+    const report::Grant& blamed = record_.grants[finding_.grant];
+    if (finding_.grant != 0 && &blamed != &waiter_ && blamed.called.at <= at_) return &blamed;
     const report::Grant* writer = write == nullptr ? nullptr : record_.grant(write->sender.grant);
     if (writer != nullptr && !writer->acquired &&
         writer->time_of(writer->returned, INT64_MAX) >= at_) {
@@ -201,9 +221,9 @@ class StuckLock {
 
   const report::Record record_;
   const check::Finding& finding_;
-  report::Transcript& transcript_;
-  std::vector<Row>& rows_ = transcript_.rows;
-  const report::Grant& waiter_ = *record_.grant(finding_.first_grant);
+  std::vector<Row>& rows_;
+  const report::ValueNames value_names_{record_};
+  const report::Grant& waiter_ = call_at_harm();
   const std::string lock_ = record_.resource(waiter_.resource);
   Nanos at_ = finding_.harmed_at();
   const std::vector<const history::Message*> polls_ =
@@ -222,6 +242,26 @@ void show_stuck_lock(const model::Scenario& scenario, report::ViolationRun& run)
   }
   StuckLock stuck(run);
   stuck.add_rows(simulated::SimRun(scenario).keys_at(run.seed, stuck.time()));
+}
+
+void show_failed_comparison(const model::Scenario& scenario, report::ViolationRun& run) {
+  using Row = report::Transcript::Row;
+  const report::Record record(run.history);
+  std::vector<Row>& rows = run.explanation.transcript.rows;
+  const auto row = std::ranges::find_if(rows, [&](const Row& one) {
+    return one.message && spares_own_key(record, run.history.messages[*one.message]);
+  });
+  if (row == rows.end() || !run.rerun_identical) return;
+
+  const history::Message& command = run.history.messages[row->message.value_or(0)];
+  const auto [stored, sent] = simulated::SimRun(scenario).values_of(run.seed, command);
+  if (sent.empty() || std::ranges::find_first_of(sent, stored) != sent.end()) return;
+
+  const auto row_of = [&](std::string text, const std::vector<std::string>& values) {
+    for (const std::string& value : values) text += " " + history::token_text(value);
+    return Row{row->at, Row::Kind::command, std::move(text)};
+  };
+  rows.insert(row + 1, {row_of("the key has:", stored), row_of("it was sent:", sent)});
 }
 
 }  // namespace holdfast::replay

@@ -11,4 +11,8 @@ namespace holdfast::replay {
 // with its value, its TTL and its last write, what became of the last release, and the waiter.
 void show_stuck_lock(const model::Scenario& scenario, report::ViolationRun& run);
 
+// If a holder's script has left its own key as it was, and has none of the key's values among its
+// arguments, adds both in full to the transcript.
+void show_failed_comparison(const model::Scenario& scenario, report::ViolationRun& run);
+
 }  // namespace holdfast::replay

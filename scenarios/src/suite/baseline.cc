@@ -258,14 +258,6 @@ std::variant<Baseline, model::ParseError> parse_baseline(const std::string& text
   Baseline baseline;
 
   if (const auto document = model::read_document(text, file, errors)) {
-    const model::Value* const version = document->find("holdfast_baseline");
-    if (version != nullptr && (version->integer == 1 || version->integer == 2)) {
-      return model::ParseError{
-          version->origin,
-          "this baseline is from Holdfast 0.8.0 or earlier, whose table had other rows",
-          R"(set "work" in the lock file, and record it again with --update)"};
-    }
-
     model::Fields fields(*document, keys, errors);
     int format = kBaselineFormat;
     fields.read("holdfast_baseline", format, kBaselineFormat, kBaselineFormat);

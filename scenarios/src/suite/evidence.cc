@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 
+#include "reports/check/record/record.h"
 #include "reports/check/thresholds.h"
 #include "reports/explain/harm.h"
 #include "reports/render/escape.h"
@@ -44,6 +46,35 @@ std::string unfinished_sentence(const Observation& seen) {
   if (seen.holds_of_a.empty()) return "A did not get the free lock";
   const CriticalSection& hold = seen.holds_of_a.front();
   return "A's job ended unfinished after " + report::span((hold.end - hold.begin).count());
+}
+
+// Describes a run without harm: "The lock never had two holders: A held it for 3 s and B for 1 s."
+std::string holders_sentence(const report::ViolationRun& run) {
+  const report::Record record(run.history);
+  std::map<std::string, history::Nanos> longest;
+  for (const check::GrantIndex index : record.acquired) {
+    history::Nanos& hold = longest[record.actor(record.grants[index].actor)];
+    hold = std::max(hold, record.grants[index].section.length());
+  }
+
+  std::vector<std::string> holds;
+  holds.reserve(longest.size());
+  for (const auto& [client, time] : longest) {
+    holds.push_back(
+        fmt::format("{}{} for {}", client, holds.empty() ? " held it" : "", report::span(time)));
+  }
+  return fmt::format("The lock never had {} holders: {}.", is_semaphore(run) ? "too many" : "two",
+                     holds.empty() ? "nobody got it" : report::listed(holds));
+}
+
+// Describes a blocked time that is of no concern. A few round trips are no blocked lock.
+std::string waiting_sentence(const report::ViolationRun& run) {
+  const check::Measurement& measured = run.check_result.measured;
+  if (measured.blocked > check::kTransit) return report::blocked_sentence(run.history, measured);
+  return fmt::format(
+      "No caller waited longer than {} for a lock that nobody held, apart from the time of a "
+      "fault.",
+      report::span(measured.blocked));
 }
 
 std::string scenario_text(const plan::Subject& subject, const model::Scenario& scenario,
@@ -129,8 +160,8 @@ CellEvidence evidence_of(const plan::Subject& subject, const TableRow& row,
   } else if (is_same_run(witness, row.measured.unfinished_job)) {
     headline = unfinished_sentence(witness->seen);
   } else {
-    headline = report::blocked_sentence(run.history, measured);
-    if (headline.empty()) headline = "No caller had to wait for a blocked lock.";
+    headline = is_about_blocking ? "" : holders_sentence(run);
+    if (shows(Column::blocked)) headline += (headline.empty() ? "" : " ") + waiting_sentence(run);
   }
   evidence.text = scenario_text(subject, scenario, info(row.id), evidence);
   return evidence;
@@ -142,8 +173,10 @@ std::vector<CellEvidence> evidence_for(const plan::Subject& subject, const Table
     witnesses[Column::holders] = row.measured.unfinished_job;
   }
 
-  // A blocked lock has its own explanation, even if the same run shows another cell.
-  const bool is_blocked = exceeded_limit(subject, row).has_value();
+  // A blocked lock has its own explanation, even if the same run shows another cell. So has the
+  // wait in a run with harm, whose headline is about that harm.
+  const bool is_blocked =
+      exceeded_limit(subject, row).has_value() || witnesses[Column::blocked]->seen.has_harm();
   const auto share_evidence = [&](Column one, Column other) {
     const bool is_apart = is_blocked && (one == Column::blocked) != (other == Column::blocked);
     return is_same_run(witnesses[one], witnesses[other]) && !is_apart;

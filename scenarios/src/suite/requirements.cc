@@ -90,10 +90,22 @@ std::string size_problem(const model::Requirement& entry, const RowInfo& row, co
 
 }  // namespace
 
-std::string row_suggestion(std::string_view name, const std::vector<std::string>& known) {
-  if (name == "stale replica") return R"(; it is now a form of "split brain")";
-  if (name == "name moves") return R"(; it is now a form of "failover" and of "split brain")";
-  return model::suggestion(name, known);
+std::vector<std::string> unchecked_limits(const model::Scenario& lock_file, const Table& table,
+                                          const std::vector<Row>& missing_rows) {
+  std::vector<std::string> names;
+  for (const RowInfo& one : kRows) {
+    const auto row = std::ranges::find(table.rows, one.id, &TableRow::id);
+    const bool is_whole = row != table.rows.end() && !row->measured.is_filtered;
+    const bool is_cut_short =
+        one.id == Row::no_fault && std::ranges::count(missing_rows, one.id) > 0;
+    if (is_cut_short || (has_entry_for(lock_file, one.id) && !is_whole)) {
+      names.emplace_back(one.name);
+    }
+  }
+  if (lock_file.max_blocked && (table.is_filtered || !missing_rows.empty())) {
+    names.emplace_back(R"("max_blocked")");
+  }
+  return names;
 }
 
 bool is_required(const model::Scenario& lock_file, Row id) {
@@ -127,7 +139,7 @@ std::vector<model::ParseError> check_requirements(const plan::Subject& subject) 
     const RowInfo* const row = find_row(one.row);
     std::string problem;
     if (row == nullptr || (row->id == Row::no_fault && !is_limit)) {
-      problem = "is no fault of the table" + row_suggestion(one.row, names);
+      problem = "is no fault of the table" + model::suggestion(one.row, names);
     } else if (forms_of(row->id, stage).empty()) {
       problem = "cannot happen to this lock on these servers; " + what_is_missing(row->id, stage);
     } else if (!is_limit) {

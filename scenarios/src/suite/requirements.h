@@ -24,8 +24,9 @@ std::vector<Row> applicable_rows(const plan::Subject& subject);
 // Throws like SimRun::run().
 std::vector<model::ParseError> check_requirements(const plan::Subject& subject);
 
-// Returns a clause that suggests one of the `known` rows for a name that is none of them.
-std::string row_suggestion(std::string_view name, const std::vector<std::string>& known);
+// Names the requirements whose rows the table lacks, or has only in part.
+std::vector<std::string> unchecked_limits(const model::Scenario& lock_file, const Table& table,
+                                          const std::vector<Row>& missing_rows);
 
 // Returns true if the file requires something of the row.
 bool is_required(const model::Scenario& lock_file, Row id);

@@ -129,6 +129,22 @@ bool is_beyond_comparison(const TableRow& now) {
          now.measured.figures->tolerance >= now.before->tolerance;
 }
 
+// Returns true if the row's runs can include an election, which needs many seeds.
+bool is_costly(Row id) { return info(id).needs_promotion || info(id).stops_masters; }
+
+// Returns a required cell that only `after` misses.
+std::optional<Cell> find_broken_cell(Retest& before, Retest& after, bool has_costly_rows) {
+  for (const RowInfo& row : kRows) {
+    if (!is_required(after.file(), row.id) || (is_costly(row.id) && !has_costly_rows)) continue;
+    for (const Column column : kColumns) {
+      if (after[row.id].misses(column) && !before[row.id].misses(column)) {
+        return Cell(row.id, column);
+      }
+    }
+  }
+  return std::nullopt;
+}
+
 class FixSearch {
  public:
   FixSearch(const TestSetup& setup, TestResult& done, std::set<Cell> missed)
@@ -144,9 +160,12 @@ class FixSearch {
 
     const Candidates first(unchanged, setup_.job.length);
     const Attempt with_checks = completed(best_of(unchanged, first.for_data), /*may_guard=*/true);
+    offer(unchanged, with_checks);  // An interrupted test then has this one.
     const Attempt without = completed(best_of(unchanged, first.others), /*may_guard=*/false);
-    offer(unchanged, with_checks);
-    offer(unchanged, without);
+    // A part of a whole fix that leaves requirements missed is not worth a further test.
+    const bool is_mere_part = with_checks.missed.empty() && !without.missed.empty() &&
+                              std::ranges::includes(with_checks.fix.settings, without.fix.settings);
+    if (!is_mere_part) offer(unchanged, without);
     if (without.missed.empty()) return;
 
     // A TTL that is short enough for one row may be too short for another, unless the data is safe.
@@ -189,34 +208,44 @@ class FixSearch {
   // Returns the attempt with `fix`, if it leaves fewer than `most` cells, and breaks none.
   std::optional<Attempt> improvement(const Attempt& base, const Fix& fix, std::size_t most) {
     setup_.options.on_progress("testing " + options_of(fix));
-    Attempt attempt{fix, retest_with(fix), {}};
+    Attempt attempt{fix, retest_with(fix), base.missed};
     if (!attempt.test) return std::nullopt;
     Retest &before = *base.test, &after = *attempt.test;
-    for (const auto& [id, column] : base.missed) {
-      // A driver that ignores the new setting no longer matches its file, which shows as a bug.
-      if (after[id].measured.bugs.size() > before[id].measured.bugs.size()) return std::nullopt;
-      if (after[id].misses(column)) attempt.missed.emplace(id, column);
-      if (attempt.missed.size() >= most) return std::nullopt;
-    }
 
-    for (const RowInfo& row : kRows) {
-      const auto is_broken = [&](Column column) {
-        return after[row.id].misses(column) && !before[row.id].misses(column);
-      };
-      if (!is_required(after.file(), row.id)) continue;
-      if (const auto* const broken = std::ranges::find_if(kColumns, is_broken);
-          broken != kColumns.end()) {
-        if (!fix.replaced_lock) note_conflict(base, attempt, {row.id, *broken});
+    // A cheap row often rules the fix out, as a crash does for a long TTL.
+    std::size_t still_missed = 0;
+    for (const bool has_costly_rows : {false, true}) {
+      for (const auto& [id, column] : base.missed) {
+        if (is_costly(id) != has_costly_rows) continue;
+        // A driver that ignores the new setting no longer matches its file, which shows as a bug.
+        if (after[id].measured.bugs.size() > before[id].measured.bugs.size()) return std::nullopt;
+        if (!after[id].misses(column)) {
+          attempt.missed.erase({id, column});
+        } else if (++still_missed >= most) {
+          return std::nullopt;
+        }
+      }
+      if (attempt.missed.size() >= most) continue;
+      if (const auto broken = find_broken_cell(before, after, has_costly_rows)) {
+        if (!fix.replaced_lock) note_conflict(base, attempt, *broken);
         return std::nullopt;
       }
     }
     return attempt;
   }
 
+  // Returns true if each run has the same holders with the fix, which `test` has applied.
+  bool keeps_holders(const Fix& fix, const Retest& test) const {
+    const auto reads = [](const model::Scenario& file) {
+      return std::ranges::none_of(file.guarded, &model::GuardedSpec::is_written_unread);
+    };
+    return fix.changes_only_resources() && reads(setup_.subject.scenario) && reads(test.file());
+  }
+
   std::shared_ptr<Retest> retest_with(const Fix& fix) {
     const auto [place, is_new] = retests_.try_emplace(fix.settings);
     if (is_new) place->second = Retest::with(setup_, fix.settings);
-    if (is_new && place->second && fix.changes_only_resources()) {
+    if (is_new && place->second && keeps_holders(fix, *place->second)) {
       place->second->reuse(done_, /*is_same_file=*/false);
     }
     return place->second;
@@ -253,7 +282,7 @@ class FixSearch {
     if (attempt.missed == missed_) return;
     TableFix fix{options_of(attempt.fix), attempt.fix.described(), attempt.test->command(), {}, {}};
     setup_.options.on_progress("testing all of the file with " + fix.options);
-    if (!attempt.fix.changes_only_resources()) {
+    if (!keeps_holders(attempt.fix, *attempt.test)) {
       fix.worse = worse_rows(*unchanged.test, *attempt.test);
     }
     fix.failure = attempt.test->failure();

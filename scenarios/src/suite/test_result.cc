@@ -154,6 +154,7 @@ std::string TestResult::headline() const {
   const std::string missing = result.why_incomplete();
   if (!missing.empty()) return fmt::format("{}Incomplete: {}. {} so far", text, missing, found);
 
+  if (skips_search && findings.empty()) return text + "The search for bugs was skipped";
   const std::string rest = left_out();
   return text + found + (rest.empty() ? "" : ". " + rest.substr(0, rest.size() - 1));
 }

@@ -34,10 +34,11 @@ struct TestResult {
   std::vector<std::string> file_warnings = {};       // About the lock file.
   std::string gap = {};  // For an application: why the model is wrong in all of its runs, or "".
   std::optional<Table> table = {};
-  std::vector<Row> missing_rows = {};  // The test ended before it had measured them.
-  bool lacks_required_row = false;     // One of those has a requirement.
-  bool updates_baseline = false;       // A worse result then does not fail the test.
-  bool has_requirement = false;        // The file has "survives" or "max_blocked".
+  std::vector<Row> missing_rows = {};              // The test ended before it had measured them.
+  std::vector<std::string> unchecked_limits = {};  // See requirements.h.
+  bool skips_search = false;                       // The user has asked only for rows.
+  bool updates_baseline = false;                   // A worse result then does not fail the test.
+  bool has_requirement = false;                    // The file has "survives" or "max_blocked".
   bool is_in_ci = false;
 
   std::vector<std::string> warnings() const;  // Those about the file, and those from its runs.

@@ -34,8 +34,9 @@ class Shell:
                               stderr=subprocess.STDOUT)
         if done.returncode not in (0, 1):
             return done.returncode, done.stdout, None
-        is_test = shlex.split(command)[1] == "test"
-        report = json.loads((self.folder / "reports-out" / ("test/findings.json" if is_test else "report.json")).read_text())
+        words = shlex.split(command)
+        is_test, out = words[1] == "test", words[words.index("--out") + 1] if "--out" in words else "reports-out"
+        report = json.loads((self.folder / out / ("test/findings.json" if is_test else "report.json")).read_text())
         return done.returncode, done.stdout, report["searches" if is_test else "scenarios"][0]
 
 

@@ -25,7 +25,7 @@ def test_fixes_of_generated_lock_files(first):
 def test_fixes_of_a_lock_file_with_two_missed_requirements():
     file = PLAIN | {"work": "1s", "survives": {"eviction": True}, "max_blocked": {"client crash": "6s"}}
     audited = audit_lock_file(Shell(PROGRAM, "."), file)
-    assert len(audited) == 2 and not [one for one in audited if one[1]]
+    assert len(audited) == 1 and not [one for one in audited if one[1]]
 
 
 def test_useless_fix_is_refuted():

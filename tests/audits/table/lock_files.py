@@ -5,7 +5,7 @@ import random
 import re
 from pathlib import Path
 
-WATCHDOG_DRIVER = Path(__file__).resolve().parents[2] / "bug_benchmark/mutation/watchdog/driver.py"
+WATCHDOG_DRIVER = Path(__file__).resolve().parent / "watchdog/driver.py"
 
 # The last digit of a file's number selects its kind, so any ten files in a row cover all kinds.
 KINDS = ["one server", "replicas", "sentinel", "cluster", "redlock",
@@ -15,6 +15,8 @@ PROTOCOLS = ["set-nx-px", "set-nx-px", "bare-del", "get-then-del", "get-then-exp
 QUORUM_PROTOCOLS = ["redlock-unchecked", "redlock-wall-clock"]
 PROTOCOLS_WITH_STEPS = ["get-then-del", "get-then-expire", "setnx-expire", "semaphore-count-then-add"]
 # The tests name files by their numbers, so a file must keep its content. New settings begin at a new number.
+# From the first number on, files also have other numbers of Sentinels and replicas, and other quorums. From the second
+# on, a timeout can be a fraction of the TTL.
 FIRST_VARIED, FIRST_WITH_SHORT_TIMEOUTS = 6000, 9000
 UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600, "d": 86400}
 

@@ -1,4 +1,4 @@
-// Compares Redlock on five servers with a single instance and with a minimal hand-written quorum
+// Compares Redlock on five servers with a single instance and with a minimal quorum
 // client, and measures the effect of one paused server. On loopback the servers compete with the
 // client for CPU, so the comparison is repeated with added network latency.
 #include <hiredis/hiredis.h>

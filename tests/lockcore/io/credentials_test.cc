@@ -44,7 +44,8 @@ TEST(RotatingCredentials, LeaseSurvivesANewPassword) {
   };
   holdfast::Client client({.nodes = {address}, .credentials = read_token});
   // [credentials]
-  expect_documented("lockcore/README.md", "tests/lockcore/io/credentials_test.cc", "credentials");
+  expect_documented("lockcore/include/holdfast/credentials.h",
+                    "tests/lockcore/io/credentials_test.cc", "credentials");
   Lock lock(client, "job");
   lock.lock();
 

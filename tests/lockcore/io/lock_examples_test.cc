@@ -23,6 +23,7 @@
 #include <holdfast/event_loop.h>
 #include <holdfast/lock.h>
 
+#include "scenarios/examples/library/leader_election.h"
 #include "tests/lockcore/io/live_server.h"
 #include "tests/support/documented_example.h"
 #include "tests/support/finding.h"
@@ -206,31 +207,6 @@ TEST(LockExamples, TransfersKeepTheSum) {
   EXPECT_EQ(number(query(redis, {"GET", "bob"})), 100 + 45 - 75) << test::kFinding;
 }
 
-// Example: leader election.
-// [election]
-// Calls `lead` for each term in which this process is the leader, until `stop` is requested. `lead`
-// gets the term's fencing token, and must return soon after its stop token is stopped.
-void campaign(holdfast::Client& client, const std::stop_token& stop,
-              const std::function<void(std::int64_t, std::stop_token)>& lead) {
-  holdfast::Lock lock(client, "boss", {.ttl = 3s, .fencing = true});
-  while (!stop.stop_requested()) {
-    const holdfast::LockResult term = lock.acquire(stop);
-    if (!term) {  // Redis is down or rejects the client. Either may end, so keep campaigning.
-      if (stop.stop_requested()) return;
-      std::cerr << term.text << '\n';
-      std::this_thread::sleep_for(1s);
-      continue;
-    }
-
-    std::stop_source term_end;
-    const auto step_down = [&term_end] { term_end.request_stop(); };
-    const std::stop_callback on_loss(term.guard.lost(), step_down);
-    const std::stop_callback on_stop(stop, step_down);
-    lead(term.guard.fencing_token(), term_end.get_token());
-  }
-}
-// [election]
-
 TEST(LockExamples, OneLeaderAtATimeThroughLossAndShutdown) {
   LiveServer redis;
   std::atomic<int> leader = -1;
@@ -302,7 +278,7 @@ TEST(LockExamples, CoroutinesShareOneThread) {
 }
 
 // Example: embedding EventLoop in the application's own epoll loop.
-// [lockcore/README]
+// [lockcore/include/holdfast/event_loop.h]
 // `epoll` may also watch the other descriptors of the application.
 void serve(int epoll, holdfast::EventLoop& loop, const std::function<bool()>& finished) {
   epoll_event event{};
@@ -315,7 +291,7 @@ void serve(int epoll, holdfast::EventLoop& loop, const std::function<bool()>& fi
     if (event.data.fd == loop.descriptor()) loop.run_due();
   }
 }
-// [lockcore/README]
+// [lockcore/include/holdfast/event_loop.h]
 
 TEST(LockExamples, EventLoopCanBeEmbeddedInEpoll) {
   LiveServer redis;
@@ -370,12 +346,9 @@ TEST(LockExamples, HeaderExamplesRun) {
 TEST(LockExamples, DocumentationMatchesTheExamples) {
   const std::string here = "tests/lockcore/io/lock_examples_test.cc";
   test::expect_documented("README.md", here, "README");
-  for (const char* name :
-       {"lockcore/README", "election", "lockcore/include/holdfast/acquire_all.h"}) {
-    test::expect_documented("lockcore/README.md", here, name);
-  }
   for (const char* header :
-       {"lockcore/include/holdfast/async_client.h", "lockcore/include/holdfast/acquire_all.h"}) {
+       {"lockcore/include/holdfast/async_client.h", "lockcore/include/holdfast/acquire_all.h",
+        "lockcore/include/holdfast/event_loop.h"}) {
     test::expect_documented(header, here, header);
   }
 }

@@ -66,6 +66,19 @@ LockOptions lease_of_6s() {
   return options;
 }
 
+TEST_F(RealSentinels, SentinelThatIsListedAsAServerGetsAdvice) {
+  const std::string address = sentinels_[0]->address();
+  std::vector<std::string> warnings;
+  {
+    Client client({.nodes = {address},
+                   .on_warning = [&](std::string_view text) { warnings.emplace_back(text); }});
+    Lock lock(client, kJob);
+    EXPECT_FALSE(lock.acquire_for(500ms).guard);
+  }
+  ASSERT_EQ(warnings.size(), 1u);
+  EXPECT_NE(warnings[0].find("sentinel://" + address + "/"), std::string::npos) << warnings[0];
+}
+
 // One Sentinel is down from the start. After the master crashes, renewal, release and new acquires
 // must all use the promoted replica.
 TEST_F(RealSentinels, LockSurvivesFailover) {

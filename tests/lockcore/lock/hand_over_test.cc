@@ -6,33 +6,13 @@
 #include <holdfast/lock.h>
 
 #include "lockcore/src/blocking/client_core.h"
+#include "scenarios/examples/library/ticket_worker.h"
 #include "sim/fake_redis.h"
-#include "tests/support/documented_example.h"
 
 namespace holdfast::hand_over_test {
 namespace {
 
 using namespace std::chrono_literals;
-
-// [worker]
-// Returns false if the job queue must deliver the job again later.
-bool handle(holdfast::Lock& lock, const std::string& ticket, const std::function<bool()>& job) {
-  using enum holdfast::TakeOverOutcome;
-  holdfast::TakeOverResult result = lock.take_over(ticket);
-  if (result.outcome == used) return true;        // Another worker has finished the job.
-  if (result.outcome == try_later) return false;  // Another worker is running it, or Redis is down.
-  // A ticket that has expired or is invalid gives no lock, so lock afresh.
-  if (result.outcome != acquired) {
-    holdfast::LockResult fresh = lock.acquire_for(10s);
-    if (!fresh) return false;
-    result.guard = std::move(fresh.guard);
-  }
-
-  if (!job()) return false;
-  if (result.outcome == acquired) result.guard.mark_done();
-  return result.guard.unlock().outcome == holdfast::ReleaseOutcome::released;  // Or it was lost.
-}
-// [worker]
 
 struct HandOver : testing::Test {
   std::string new_ticket() { return LockGuard(sender).hand_over(); }
@@ -49,10 +29,6 @@ struct HandOver : testing::Test {
   Lock sender{client, "stock", {.fencing = true}}, receiver{worker, "stock", {.fencing = true}};
   int runs = 0;
 };
-
-TEST_F(HandOver, GuideShowsTheExample) {
-  test::expect_documented("lockcore/README.md", "tests/lockcore/lock/hand_over_test.cc", "worker");
-}
 
 TEST_F(HandOver, ReceiverOfATicketGetsANewLeaseAndTheSameToken) {
   LockGuard guard(sender);
@@ -98,13 +74,13 @@ TEST_F(HandOver, RejectsMisuse) {
   EXPECT_TRUE(lock.try_lock());
 }
 
-TEST_F(HandOver, AcceptsTicketsOfOlderVersionsAndNamesNewerOnes) {
+TEST_F(HandOver, RefusesTicketsOfOtherVersionsAndNamesNewerOnes) {
   const std::string ticket = new_ticket();
   const std::string unversioned = ticket.substr(ticket.find('/', 3) + 1);
   const TakeOverResult newer = receiver.take_over("v2/" + unversioned);
   EXPECT_EQ(newer.outcome, TakeOverOutcome::invalid);
   EXPECT_NE(newer.text.find("newer version"), std::string::npos) << newer.text;
-  EXPECT_EQ(outcome_of(unversioned), TakeOverOutcome::acquired);
+  EXPECT_EQ(outcome_of(unversioned), TakeOverOutcome::invalid);
 }
 
 TEST_F(HandOver, FinishedJobIsSkippedAndLateJobRuns) {

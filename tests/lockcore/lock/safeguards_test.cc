@@ -244,6 +244,46 @@ TEST(WaitForFailover, PlannedFailoverLosesNoLock) {
   EXPECT_GT(count_locks_lost_to_failover(1, false), 0u);
 }
 
+TEST(WaitForFailover, ReleaseDuringAPlannedFailoverReachesTheNewMaster) {
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+    for (Duration held = 900ms; held < 4s; held += 170ms) {
+      LockFixture fixture(1, 2, seed, 3);
+      fixture.start_client(fixture.a, by_default(1s, held));
+      fixture.start_client(fixture.b, by_default(20s));  // The TTL is 30 s.
+      fixture.at(2s, [&] { fixture.world.server(4).administer({"SENTINEL", "FAILOVER", "n1"}); });
+      fixture.run(21s);
+      EXPECT_TRUE(fixture.b.use().ok()) << held.count() << fixture.b.use().acquired->text;
+    }
+  }
+}
+
+TEST(RequireSentinelMajority, WaitersThatSeeEachOthersAttemptsGiveUpInTime) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    LockFixture fixture(1, 2, seed, 3);
+    UsePlan plan = twice_by_default(5s);
+    plan.options = FullLockOptions({}, {});  // Gives up after 10 s of an outage.
+    fixture.start_client(fixture.a, plan);
+    fixture.start_client(fixture.b, plan);
+    fixture.at(3s, [&] {
+      for (const history::NodeId node : std::array<history::NodeId, 4>{2, 3, 5, 6}) {
+        fixture.world.server(node).crash(sim::CrashKind::kill);
+      }
+    });
+    fixture.run(20s);
+    for (const auto* const client : {&fixture.a, &fixture.b}) {
+      ASSERT_TRUE(client->use(1).acquired) << seed;
+      EXPECT_THAT(client->use(1).acquired->text, HasSubstr("require_sentinel_majority"));
+    }
+  }
+}
+
+TEST_F(SentinelSafeguards, PauseAfterARestartIsAnnounced) {
+  fixture_.start_client(fixture_.a, twice_by_default(3s));
+  fixture_.at(2s, [this] { lose_data(fixture_, kN1); });
+  fixture_.run(6s);
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("has restarted")));
+}
+
 TEST(WaitAfterRestart, LockIsGrantedOnlyOnceTheOldLeaseIsOver) {
   for (const Duration restart : {2000ms, 2400ms, 2900ms, 25'000ms}) {
     LockFixture fixture(1);

@@ -7,7 +7,7 @@ import pytest
 from harness.program import ROOT, read, write
 from harness.servers import real_server
 
-RELEASES = {"0.8.0": "3042f4aa", "0.9.0": "fbb310a1"}  # Their commits.
+RELEASES = {"0.9.0": "fbb310a1"}  # Their commits.
 
 
 def compile_worker(name, root):

@@ -1,5 +1,5 @@
 // Usage: worker ADDRESS NAME. Takes a lock 200 times, and prints a line when it enters and leaves.
-// It must compile with every version of the library since 0.8.0.
+// It must compile with every version of the library since 0.9.0.
 #include <chrono>
 #include <cstdio>
 #include <mutex>

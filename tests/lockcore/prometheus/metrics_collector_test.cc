@@ -266,7 +266,7 @@ TEST(Prometheus, ExampleOfTheGuideCountsALock) {
   ASSERT_TRUE(Lock(client, "job").try_lock());
   const std::string page = http_get(exposer.GetListeningPorts().at(0), "/metrics");
   EXPECT_NE(page.find(R"(holdfast_acquires_total{outcome="acquired"} 1)"), page.npos) << page;
-  test::expect_documented("lockcore/README.md",
+  test::expect_documented("lockcore/include/holdfast/metrics_collector.h",
                           "tests/lockcore/prometheus/metrics_collector_test.cc", "metrics");
 }
 

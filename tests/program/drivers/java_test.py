@@ -156,15 +156,19 @@ def test_patched_netty_has_the_same_table_with_fewer_steps(library):
         result = holdfast("test --row=pause --every-poll --jobs=1 --row", "client crash", "--row", "dropped reply",
                           status=ANY_VERDICT, env=os.environ | {"HOLDFAST_PATCH_NETTY": patch, "HOLDFAST_COUNT_WORK": "1"})
         rows = result.searches[0]["table"]
-        # After a pause, a reply races with its timeout. The seed decides that race, but not alike for both timers.
-        rows[0]["blocked"] = None
-        return ([(row["one_holder"], row["data"]) for row in rows],
-                [row[figure] or 0 for row in rows for figure in ("tolerance", "blocked")],
-                int(re.search(r"(\d+) steps", result.output)[1]))
+        return rows, int(re.search(r"(\d+) steps", result.output)[1])
 
-    (verdicts, figures, steps), (original_verdicts, original_figures, original_steps) = measure("1"), measure("0")
-    assert verdicts == original_verdicts
-    assert figures == pytest.approx(original_figures, abs=0.11)  # One tick of the timer, or the rounding.
+    tick = 0.11  # One tick of the timer, or the rounding.
+    retry = 0.2  # The lock file's default.
+    (rows, steps), (original_rows, original_steps) = measure("1"), measure("0")
+    for row, original in zip(rows, original_rows, strict=True):
+        assert (row["one_holder"], row["data"]) == (original["one_holder"], original["data"])
+        assert row["tolerance"] == pytest.approx(original["tolerance"], abs=tick)
+
+        # After a pause, a reply races with its timeout. The seed decides that race, but not alike for both timers.
+        # A caller that loses it may need one more attempt.
+        slack = tick + retry if row["row"] == "pause" else tick
+        assert row["blocked"] == pytest.approx(original["blocked"], abs=slack)
     assert steps < original_steps / 2
 
 

@@ -43,7 +43,7 @@ def test_waiter_that_sleeps_after_the_key_has_expired():
     reason, _ = explain({"lock": {"protocol": "set-nx-px", "ttl": "6s", "retry": "3s"}, "seeds": 10,
                          "clients": {"A": turn("0s"), "B": turn("50ms", "30s")},
                          "faults": [{"crash": "A", "on": {"client": "A", "point": "acquired"}}]})
-    assert re.search(r"until it expires at 6.\d+ s.* After 6.\d+ s, nobody takes the lock until", reason)
+    assert re.search(r"until it expires at (6.\d+) s.* From \1 s to [\d.]+ s: On n1, no key is in the way, and B sends no command", reason)
 
 
 @pytest.mark.parametrize("master, lock, obstacle", [
@@ -59,4 +59,33 @@ def test_missing_replica(master, lock, obstacle):
 def test_waiter_that_sleeps_while_the_lock_is_free():
     reason, remedy = explain({"lock": {"protocol": "set-nx-px", "ttl": "30s", "retry": "10s"},
                               "clients": {"A": turn("0s"), "B": turn("50ms", "30s")}})
-    assert "the lock has no key" in reason and "Retry more often (retry: 200ms)" in remedy
+    assert "no key is in the way" in reason and "Retry more often (retry: 200ms)" in remedy
+
+
+@pytest.mark.parametrize("ttl", ["20s", "8s"])
+def test_each_part_of_a_failover_has_its_own_reason(ttl):
+    servers = {"m": {"sentinels": 3, "down_after": "5s"}, "r": {"replica_of": "m"}}
+    reason, remedy = explain({"servers": servers, "lock": {"protocol": "set-nx-px", "ttl": ttl}, "seeds": 1,
+                              "clients": {"A": turn("0s"), "B": turn("200ms", "30s")},
+                              "faults": [{"crash": "A", "at": "50ms"}, {"crash": "m", "at": "100ms"}]})
+    assert re.match(r"From 0.200 s to [56].\d+ s: On m, Redis is down, and no replica has taken over. "
+                    r"From [56].\d+ s to [\d.]+ s: On r, A's key is in the way until it expires", reason)
+    assert "Make sure that a replica can take over" not in remedy
+
+
+def test_advice_is_about_the_longest_part():
+    faults = [{"crash": "A", "at": "50ms"}, {"crash": "n1", "at": "700ms"}]
+    reason, remedy = explain({"lock": {"protocol": "set-nx-px", "ttl": "10s"}, "faults": faults,
+                              "clients": {"A": turn("0s"), "B": turn("200ms", "9s")}})
+    assert reason.index("A's key is in the way") < reason.index("Redis is down")
+    assert "Make sure that a replica can take over" in remedy
+
+
+@pytest.mark.parametrize("length, retry", [("30s", "100ms"), ("5m", "10ms")])
+def test_counted_part_is_explained_after_a_long_error(length, retry):
+    error = {"error": "n1", "text": "OOM command not allowed", "writes_only": True, "at": "100ms", "for": length}
+    reason, _ = explain({"lock": {"ttl": "2s", "retry": retry, "watchdog": False, "durable_nodes": False}, "seeds": 1,
+                         "clients": {"B": turn("500ms", "15m")}, "faults": [error, {"restart": "n1", "at": length}],
+                         "max_blocked": "1s", "until": "20m"})
+    assert re.search(r"From 30+\.\d+ s to 30?2.000 s: On n1, the lock takes no key for 2 s after a start", reason)
+    assert "no key is in the way" not in reason.partition("the lock takes no key")[0]

@@ -2,7 +2,7 @@
 
 from xml.etree import ElementTree
 
-from harness.files import write_lock
+from harness.files import copy_scenario, write_lock
 from harness.program import holdfast, read, read_json
 
 
@@ -18,3 +18,14 @@ def test_bug_is_a_junit_failure_and_a_github_annotation():
     holdfast("test --max-faults 0", status=1)
     assert '<failure message="bug (deleted-by-non-owner)' in read("reports-out/test/junit.xml")
     assert "::error file=lock.json,line=1,title=deleted-by-non-owner" in read("reports-out/test/annotations.txt")
+
+
+def junit_cases(file="reports-out/junit.xml"):
+    return [(case.get("classname"), case.get("name")) for case in ElementTree.parse(file).iter("testcase")]
+
+
+def test_scenarios_with_the_same_name_are_named_after_their_paths():
+    for file in "a/pause.json", "b/pause.json", "a-pause.json":
+        copy_scenario("gc-pause", file)
+    holdfast("run . --seeds 1")
+    assert sorted(name for _, name in junit_cases()) == ["a-pause", "a-pause (2)", "b-pause"]

@@ -56,7 +56,7 @@ def test_fix_that_a_protocol_cannot_express_is_tested_with_the_built_in_lock():
 def test_protocol_that_can_renew_needs_no_stand_in():
     lock = protocol(renew=[RENEW], every="600ms") | {"ttl": "2s", "watchdog": False}
     fix = working_fixes(run_scenario(LONG_JOB | {"lock": lock}, status=1))["watchdog"]
-    assert fix["command"] == "holdfast run case.json --set lock.watchdog=true"
+    assert fix["command"] == "holdfast run case.json --set lock.watchdog=true --out reports-out/replay"
 
 
 def test_fix_replaces_an_override_of_the_same_key():
@@ -102,11 +102,17 @@ def test_one_fix_meets_requirements_that_need_different_remedies():
     lock = FIXED_LEASE | {"work": "20s", "survives": {"eviction": True}, "max_blocked": {"client crash": "15s"}}
     write("mylock.json", lock)
     holdfast("test --row eviction --row", "client crash", status=1)
-    whole, partial = table()["client crash"]["fixes"]
+    whole, = table()["client crash"]["fixes"]  # Its TTL alone is no second fix.
     assert all(key in whole["options"] for key in ("fencing", "ttl", "watchdog")) and not whole["still_fails"]
-    assert partial["still_fails"] == "a requirement is missed in eviction"
     paste(whole["command"])
-    assert partial["still_fails"] in paste(partial["command"], status=1).text
+
+
+def test_fix_names_the_requirement_that_it_cannot_meet():
+    write("mylock.json", FIXED_LEASE | {"work": "1s", "max_blocked": {"client crash": "15s", "eviction": "1ms"}})
+    holdfast("test --row eviction --row", "client crash", status=1)
+    fix, = table()["client crash"]["fixes"]
+    assert fix["still_fails"] == "a requirement is missed in eviction"
+    assert fix["still_fails"] in paste(fix["command"], status=1).text
 
 
 def test_fix_names_the_baseline_that_it_would_miss():
@@ -165,3 +171,10 @@ def test_each_shipped_driver_of_a_redis_lock_has_its_words():
     drivers = {file.stem for file in ROOT.glob("scenarios/drivers/*/drivers/*.*")}
     others = {name for name in drivers if name.startswith("pg-")} | {"etcd", "curator"}
     assert len(drivers - others) > 10 and not [name for name in drivers - others if f'"{name}"' not in words]
+
+
+def test_protection_that_held_is_not_advised_again():
+    servers = {"n1": {}, "n1r": {"replica_of": "n1"}}
+    write("mylock.json", PLAIN | {"servers": servers, "work": "1s", "guarded": {"data": {"protection": "version"}}})
+    text = holdfast("test --row failover").text
+    assert "The store already protects this data." in text and "Not tested" not in text

@@ -102,3 +102,22 @@ def test_needs_has_only_the_faults_that_began():
         "finding": {"file": "lock.json", "cause": "deleted-by-non-owner"}, "seeds": 1, "faults": [unused], **BARE_DEL,
         "clients": {"A": works("3s"), "B": works("2s", "2500ms"), "C": turn("3100ms", "0s")}})
     assert "needs no fault" in holdfast("test lock.json --fail-fast", status=1).text
+
+
+def test_long_wait_shows_its_fault_and_no_later_command():
+    retries = [{"sleep": "200ms"}, {"acquire": "job", "wait": "20s", "on_failure": "retry"}, {"release": "job"}]
+    fault = {"drop_reply": ["B", "n1"], "reset": True,
+             "on": {"client": "B", "point": "command_sent", "command": "acquire PEXPIRE", "nth": 3}}
+    text = explain(driver("counting_flag"), clients={"A": works("500ms"), "B": retries}, faults=[fault], until="25s").text
+    assert re.search(r"fault F1: drop .*? after its acquire sends INCR job 3 times", text)
+    shown_at, sent_at = re.search(r"([\d.]+) s B last sent EXEC at ([\d.]+) s", text).groups()
+    assert float(sent_at) <= float(shown_at) and "B has not released it" not in text
+
+
+def test_equal_renewals_have_no_changing_values():
+    lock = protocol(renew=[{"send": ["SET", "$key", "$token", "PX", "$lease_ms"]}], every="200ms",
+                    release=[{"send": ["DEL", "$key"]}])
+    clients = {"A": works("1s"), "B": works("3s", "100ms"), "C": works("100ms", "3600ms")}
+    text = explain(lock, clients=clients,
+                   faults=[{"pause": "A", "for": "2500ms", "on": {"client": "A", "point": "before_release"}}]).text
+    assert re.search(r"PX 2000 -> OK; \S+ key expires at [\d.]+ s \(\d+ times, the last", text)

@@ -72,14 +72,6 @@ def test_missing_baseline_is_stated_and_fails_in_ci():
     holdfast("test")
 
 
-@pytest.mark.parametrize("version", [1, 2])
-def test_baseline_with_other_rows_is_one_error(version):
-    write("mylock.json", PLAIN)
-    write(BASELINE, {"holdfast_baseline": version, "ttl": "10s", "rows": {"GC pause": {"two_holders": True}}})
-    assert re.search(rf"\A{BASELINE}:1:\d+: .*0\.8\.0 or earlier.*--update\n\Z", holdfast("test", status=2).output)
-    holdfast("test --update")
-
-
 def test_random_runs_do_not_enter_the_table():
     record(PLAIN)
     recorded = read(BASELINE)

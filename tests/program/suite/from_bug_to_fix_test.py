@@ -21,7 +21,7 @@ def found():
 
 
 def test_bug_fits_on_a_screen_and_names_its_replay(found):
-    assert f"BUG: {BUG} causes two holders" in found.output and f"test {SAVED}\n" in found.output
+    assert f"BUG: {BUG} causes two holders" in found.output and f"test {SAVED} --out reports-out/replay\n" in found.output
     assert found.output.count("\n") <= 40
     assert found.output.endswith(f"\nfailed: lock.json: {BUG}\n")
 

@@ -99,7 +99,7 @@ def test_table_names_the_protection_that_held(resource, name):
     ({"guarded": {"data": {"protection": "version"}},
       "clients": {name: turn("0s", "8s", READ, ADD) + turn("0s", "8s", work("1s"), WRITE) for name in "AB"}},
      "does not depend on a read"),
-    ({"guarded": {"data": {"protection": "store_token", "checked_by": ["runs-once"]}}}, "does not depend on a read")])
+    ({"guarded": {"data": {"protection": "store_token", "checked_by": ["runs-once"]}}}, "Only an idempotency key")])
 def test_table_gives_no_credit_to_a_protection_that_does_not_fit_the_job(keys, note):
     write("mylock.json", PLAIN | keys | {"survives": {"eviction": True}})
     assert note in holdfast("test --row eviction", status=1).text
@@ -143,3 +143,21 @@ def test_tokens_that_the_lock_lacks_are_an_error_that_names_the_alternatives(loc
     ({"protection": "version"}, {"protocol": "semaphore", "permits": 2}, "needs a single holder")])
 def test_protection_that_cannot_work_is_an_error(resource, lock, advice):
     assert advice in run_scenario({"servers": ONE_SERVER, "lock": lock, "guarded": {"data": resource}}, status=2).text
+
+
+def test_fencing_does_not_protect_a_task_from_running_again():
+    task = {"checked_by": ["runs-once"]}
+    clients = {"A": turn("0s", "8s", WRITE, work("1s")), "B": turn("200ms", "0s", WRITE)}
+    lock = {"servers": ONE_SERVER, "lock": {"ttl": "2s"}, "work": "1s", "clients": clients, "survives": {"eviction": True}}
+    fixes = measure(lock | {"guarded": {"data": task}}, "eviction", status=1)["fixes"]
+    assert fixes and all("idempotency_key" in fix["options"] and "fencing" not in fix["options"] for fix in fixes)
+
+    write("mylock.json", with_lock(lock, fencing=True) | {"guarded": {"data": task | {"fencing": True}}})
+    assert "Only an idempotency key" in holdfast("test --row eviction", status=1).text
+    assert table()["eviction"]["data"] == "at risk"
+
+
+def test_fix_that_adds_a_read_to_the_job_has_its_price_measured():
+    task = {"checked_by": ["runs-once"], "protection": "version"}
+    write("mylock.json", PLAIN | {"work": "1s", "guarded": {"data": task}, "survives": {"pause": True}})
+    assert "Less safe in network delay" in holdfast("test --row pause", status=1).text

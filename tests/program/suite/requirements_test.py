@@ -89,7 +89,7 @@ def test_fencing_comes_first_and_wait_for_the_only_replica_has_its_price():
 def test_lock_without_a_helpful_setting_is_told_to_protect_its_resource():
     write("mylock.json", PLAIN | {"survives": {"eviction": True}})
     result = holdfast("test --row eviction", status=1)
-    assert "tested fix holdfast test mylock.json --row eviction --set guarded.data.protection=version" in result.text
+    assert "holdfast test mylock.json --out reports-out/replay --row eviction --set guarded.data.protection=version" in result.text
     for report in result.text, read("reports-out/test/mylock.eviction.html"):
         assert "Make each write compare the version that was read" in report and "Not tested" not in report
 
@@ -116,7 +116,6 @@ def test_size_of_a_minority_outage_is_a_number_of_servers():
 @pytest.mark.parametrize("key, value, advice", [
     ("survives", {"puase": "1s"}, '"pause"'), ("survives", {"failover": True}, "add the replica"),
     ("survives", {"eviction": "1s"}, "true"), ("survives", {"pause": 2}, '"2s"'),
-    ("survives", {"stale replica": True}, '"split brain"'), ("max_unused", "1s", '"max_blocked"'),
     ("max_blocked", {"client crush": "1s"}, '"client crash"'), ("max_blocked", {}, "names no row")])
 def test_requirement_that_cannot_be_checked_is_one_error(key, value, advice):
     write("mylock.json", PLAIN | {key: value})
@@ -141,3 +140,10 @@ def test_fault_that_cannot_happen_comes_with_the_missing_server():
     replica = re.search(r'as in ("n1-replica": \{.*?\})', holdfast("test", status=2).text)[1]
     write("lock.json", read("lock.json").replace('"servers": {', '"servers": {' + replica + ","))
     assert "MISSED: failover" in holdfast("test --row failover", status=1).text
+
+
+def test_test_of_some_rows_names_the_requirements_that_it_has_not_checked():
+    write("mylock.json", PLAIN | {"work": "1s", "survives": {"pause": "1s", "client clock": True}})
+    assert "The requirements were not fully checked for client clock." in holdfast("test --row pause").text
+    assert "**passed** mylock: The search for bugs was skipped" in read("reports-out/test/report.md")
+    assert "The lock meets the file's requirements." in holdfast("test --row pause --row", "client clock").text

@@ -54,7 +54,7 @@ def test_replay_of_a_ci_log_works_in_another_checkout():
     log = subprocess.run([PROGRAM, "test", runner, "--fail-fast", "--save-in", runner / "saved", *options],
                          cwd=runner, env=os.environ | {"CI": "true"}, text=True, capture_output=True).stdout
     shutil.rmtree(runner)
-    assert replays(log) == [["my app/lock.json", *options]]
+    assert replays(log) == [["my app/lock.json", *options, "--out", "reports-out/replay"]]
     assert "deleted-by-non-owner" in holdfast("test --fail-fast", *replays(log)[0], status=1).bugs
 
 

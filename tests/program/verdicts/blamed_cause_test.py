@@ -3,8 +3,8 @@
 import re
 
 import pytest
-from harness.locks import (THREE_MASTERS, assert_bug, assert_label, assert_separates, driver, explain_split_vote, flawed,
-                           home_made, judge, run, search, turn, works)
+from harness.locks import (THREE_MASTERS, assert_bug, assert_label, assert_separates, driver, explain, explain_split_vote,
+                           flawed, home_made, judge, protocol, run, search, turn, works)
 from harness.program import ANY_VERDICT, LOCKS, assert_golden, holdfast, read, read_json, write
 
 
@@ -38,7 +38,8 @@ def test_keys_that_two_callers_set_at_once_with_one_token_show_a_shared_token():
         return {bug for seed in range(1, 16) for bug in judge(
             f"run --seed {seed} --seeds 1", {"protocol": protocol}, clients=clients, faults=[pause]).bugs}
 
-    assert bugs("constant-value") == {"shared-token"}
+    # Where nothing records which of the two has set the key, the bug has no cause.
+    assert bugs("constant-value") == {"shared-token", "mutual-exclusion"}
     assert not bugs("set-nx-px")
 
 
@@ -156,6 +157,14 @@ def test_shared_token_is_no_cause_of_a_delete_that_compares_nothing():
         assert run(home_made(f"token-from-clock {release}"), clients=clients).bugs == {cause}
 
 
+@pytest.mark.parametrize("count, reset", [("INCR", "GETSET 0"), ("INCRBY 1", "SET 0"), ("INCR", "SETEX 2 0")])
+def test_equal_counts_are_no_shared_token(count, reset):
+    clients = {"A": works("1s"), "B": works("1800ms", "200ms"), "C": works("100ms", "1200ms")}
+    result = explain(driver("counting_flag", count=count, reset=reset), clients=clients,
+                     faults=[{"evict": "n1", "key": "job", "at": "100ms"}])
+    assert result.bugs == {"mutual-exclusion"}
+
+
 @pytest.mark.long
 def test_correct_release_is_not_blamed_for_an_overwritten_key():
     result = judge("test --faults pause", driver("one_mistake", mistake="renews-by-set", watchdog=True))
@@ -177,3 +186,30 @@ def test_ttl_of_the_lock_file_is_believed():
 
 def test_release_that_does_not_wait_for_the_protected_code():
     assert_bug(search(driver("one_mistake", mistake="releases-at-once")), "deleted-by-owner", "Wait until the protected code")
+
+
+@pytest.mark.parametrize("token", ["constant-token", ""])
+@pytest.mark.parametrize("rival", [turn(), {"process": "A", "steps": turn()}], ids=["two processes", "one process"])
+def test_acquire_that_looks_and_then_sets_is_told_to_use_nx(token, rival):
+    result = run(driver("many_mistakes", watchdog=True, mistakes=f"look-then-set {token}"), clients={"A": turn(), "B": rival})
+    assert_bug(result, "overwritten-by-non-owner", "Create the key only with SET NX")
+    assert result.findings[0]["remedy"] == "Create the key only with SET NX, and fail if that is refused."
+
+
+def test_shared_token_with_a_bare_delete_needs_both_remedies():
+    result = holdfast("run constant-value-late-release --seeds 1 --explain")
+    assert "its own random token. Compare the caller's own token and delete only its key" in result.text
+
+
+def test_renewal_of_another_holders_key_is_no_false_renewal():
+    lock = protocol(renew=[{"send": ["PEXPIRE", "$key", "$lease_ms"], "expect": 1}], every="500ms")
+    result = run(lock, clients={"A": works("5s"), "B": works("3s", "300ms"), "C": works("1s", "2600ms")},
+                 faults=[{"pause": "A", "at": "100ms", "for": "3s"}])
+    assert "extended-by-non-owner" in result.bugs and "Report success only" not in result.text
+
+
+def test_watchdog_is_not_blamed_for_a_delete_of_its_own_process():
+    fault = {"drop_reply": ["A", "n1"], "reset": True, "on": {"client": "A", "point": "before_release"}}
+    clients = {"A": works("100ms", wait="0s") + works("5s", wait="0s"), "B": works("100ms", "3300ms", "0s")}
+    result = explain(driver("late_sweeper", watchdog=True), clients=clients, faults=[fault])
+    assert "(deleted-by-owner)" in result.text and "watchdog-gives-up" not in result.text

@@ -5,12 +5,14 @@ The `bash` commands build the project, so clean_root.sh and the workflow test ru
 
 import os
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
 import redis
-from harness.program import ROOT
+from harness.applications import SYSTEM_PATH
+from harness.program import BUILD, ROOT
 
 README = (ROOT / "README.md").read_text()
 TUTORIAL, RUNNERS = (ROOT / "scenarios/docs/tutorial.md").read_text().split("\n## 6. ")
@@ -20,7 +22,11 @@ def section(title, page=README):
     return re.search(rf"^#+ {title}\n.*?(?=^##)", page, re.M | re.S)[0]
 
 
-LIBRARY_SECTION = section("Java and Go", (ROOT / "scenarios/docs/benchmark.md").read_text())
+def manual(name):
+    return (ROOT / "scenarios/docs" / name).read_text()
+
+
+LIBRARY_SECTION = section("Find one yourself", manual("results.md"))
 SCENARIO_SECTION = section("Run scenario files")
 CI_SECTION = section("Keep a safety suite in CI")
 # Matches a fenced block, or inline code with the words that make it a new file.
@@ -116,6 +122,33 @@ class TestSimulated(Reader):
         page = (ROOT / "scenarios/docs/reports.md").read_text()
         self.follow(page, commands=1)
 
+    def test_protocol_of_the_reference_blocks_the_lock(self):
+        self.follow(manual("protocols.md"), commands=1)
+
+
+@pytest.mark.long
+class TestSlow(Reader):
+    def test_commands_of_the_catalogue_pass(self):
+        self.follow((ROOT / "scenarios/catalogue/README.md").read_text(), commands=1)
+
+    def test_sweep_has_the_rates_of_its_page(self):
+        Path("scenarios").symlink_to(ROOT / "scenarios")
+        self.follow(manual("sweep.md"), commands=1)
+
+
+@pytest.mark.applications
+class TestApplications(Reader):
+    def test_shop_has_the_bug_of_its_page(self):
+        examples = ROOT / "scenarios/examples/applications"
+        shutil.copytree(examples / "stock-python", "shop")
+        shutil.copy(examples / "stock.sql", ".")
+        os.chdir("shop")
+        os.environ.update(SYSTEM_PATH)
+        os.environ["PATH"] = f"{BUILD}:{os.environ['PATH']}"
+        page = manual("applications.md")
+        assert re.search(r"(?s)```python\n(.*?)```", page)[1] in Path("shop.py").read_text()
+        self.follow_console(re.search(r"(?s)```console\n(.*?)```", page)[1])
+
 
 @pytest.mark.live
 class TestRealRedis(Reader):
@@ -127,6 +160,11 @@ class TestRealRedis(Reader):
 
     def test_scenario_runs_in_both_worlds(self):
         self.follow(SCENARIO_SECTION, commands=2)
+
+    @pytest.mark.long
+    def test_guide_to_scenarios_loses_a_lock_in_both_worlds(self):
+        Path("mylock.json").write_text('{"servers": {"n1": {}}, "lock": {"ttl": "10s"}}')
+        self.follow(manual("run.md"), commands=2)
 
 
 @pytest.mark.drivers
@@ -143,7 +181,7 @@ class TestDrivers(Reader):
         self.follow(guide.replace("`holdfast test`", ""), commands=3)
         self.execute("holdfast test")
 
-    def test_benchmark_page_finds_the_bug_in_redsync(self):
+    def test_page_of_results_finds_the_bug_in_redsync(self):
         self.follow(LIBRARY_SECTION, commands=1)
 
     def test_runner_fails_with_the_finding_and_passes_without_one(self):

@@ -118,8 +118,9 @@ TEST(Lint, ProgramIncludesOnlyLowerLayers) {
 
 TEST(Lint, AllCppOfScenariosIsBelowSrc) {
   const auto misplaced = [](const SourceFile& file) {
-    const bool is_outside =
-        file.path.starts_with("scenarios/") && !file.path.starts_with("scenarios/src/");
+    const bool is_outside = file.path.starts_with("scenarios/") &&
+                            !file.path.starts_with("scenarios/src/") &&
+                            !file.path.starts_with("scenarios/examples/");  // Code for users.
     return is_outside ? Findings{file.path} : Findings();
   };
   EXPECT_EQ(all_findings(misplaced), "");

@@ -5,7 +5,7 @@ const { spawnSync } = require("node:child_process");
 const fs = require("node:fs");
 const { after, before, describe, it } = require("node:test");
 const { pathToFileURL } = require("node:url");
-const { chromium } = require("playwright-core");
+const launch = require("./launch.js");
 
 const SCREEN = { width: 1366, height: 768 };
 const HOSTILE = "</script>\"'><img src=x onerror=alert(1)>{{body}}";
@@ -75,7 +75,7 @@ async function visit(file, check, options = {}) {
   page.on("pageerror", (error) => problems.push(error.message));
   page.on("console", (message) => problems.push(message.text()));
   page.on("dialog", (dialog) => problems.push("dialog") && dialog.dismiss());
-  page.on("request", (request) => /^file:.*\.html(#|$)/.test(request.url()) || problems.push(request.url()));
+  page.on("request", (request) => /^file:.*\.html(\?index)?(#|$)/.test(request.url()) || problems.push(request.url()));
   try {
     await page.goto(`${pathToFileURL(".")}/${file}`);
     await check(page);
@@ -103,7 +103,7 @@ async function timeAt(page, x) {
 describe("HTML reports", () => {
   before(async () => {
     writeReports();
-    browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args: ["--disable-gpu", "--disable-quic"] });
+    browser = await launch();
   });
   after(() => browser?.close());
 
@@ -327,6 +327,40 @@ describe("HTML reports", () => {
     await page.fill("[type=search]", "onerror");
     assert.deepEqual(await names(), ["unmet"]);
   }));
+
+  it("the filter of the index still applies on the way back", () => visit(INDEX, async (page) => {
+    await page.fill("[type=search]", "gc-pause");
+    await page.locator(".links a:visible").first().click();
+    await page.goBack();
+    await page.waitForFunction("document.querySelector('#filter output').value === '1 of 3'");
+    assert.deepEqual(await texts(page, "td > b"), ["gc-pause"]);
+  }));
+
+  it("a page links to the index only if that has opened it", async () => {
+    await visit(TRACE, async (page) => assert.equal(await page.locator("a[href]:not([href^='#'])").count(), 0));
+    await visit(INDEX, async (page) => {
+      await page.locator(".links a").first().click();
+      await page.click("text=All results");
+      await page.waitForSelector(".results");
+    });
+  });
+
+  it("a printed page has no closed section", () => visit(PAUSE, async (page) => {
+    await page.click("#invariants > summary");
+    await page.emulateMedia({ media: "print" });
+    assert.deepEqual(await texts(page, "details > summary"), ["Checks"]);
+  }));
+
+  it("a swipe over the timeline scrolls a phone's page", () => visit(PAUSE, async (page) => {
+    const { x, y, width, height } = await box(page, ".lanes");
+    const session = await page.context().newCDPSession(page);
+    const touch = (type, ...tops) =>
+      session.send("Input.dispatchTouchEvent", { type, touchPoints: tops.map((top) => ({ x: x + width / 2, y: top })) });
+    await touch("touchStart", y + height / 2);
+    for (let moved = 20; moved <= 120; moved += 20) await touch("touchMove", y + height / 2 - moved);
+    await touch("touchEnd");
+    await page.waitForFunction("scrollY > 50");
+  }, { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true }));
 
   it("a later run removes a trace", () => {
     fs.cpSync("run", "again", { recursive: true });

@@ -1,4 +1,4 @@
-// Tests the contract on hand-written calls and faults. Each test has a run that breaks a rule,
+// Tests the contract on scripted calls and faults. Each test has a run that breaks a rule,
 // and runs that come close and do not. program/verdicts/properties_test.py does so with real
 // locks.
 #include "reports/check/contract/contract.h"

@@ -95,7 +95,9 @@ TEST(Explain, CauseTimesMatchTheirEvents) {
 TEST(Explain, AClockStepIsTheCauseOfAnEarlyExpiry) {
   const std::string chain = text_of(explained(clock_step()).causes);
   EXPECT_NE(chain.find("A acquired jobs/42 on n1, n2 and n3"), std::string::npos) << chain;
-  EXPECT_NE(chain.find("A was partitioned from n4 and n5 (F1 and F2)"), std::string::npos) << chain;
+  EXPECT_NE(chain.find("the links A-n4 and A-n5 started refusing connections (F1 and F2)"),
+            std::string::npos)
+      << chain;
   EXPECT_NE(chain.find("n3's clock jumped by +10.1 s (F3: step the clock of n3 by 10.1 s)"),
             std::string::npos)
       << chain;

@@ -1,8 +1,6 @@
 // Tests which faults are reported as the causes of a failover.
 #include <gtest/gtest.h>
 
-#include <functional>
-
 #include "tests/reports/sample_histories.h"
 
 namespace holdfast::report {
@@ -19,11 +17,13 @@ HistoryBuilder with_replicas(const std::vector<std::string>& faults) {
 }
 
 // Explains the run after B acquires on n3 and A makes a stale write.
-Explanation second_owner_at_n3(HistoryBuilder& h, std::int64_t at_ms) {
+Explanation second_owner_at_n3(HistoryBuilder& h, std::int64_t at_ms,
+                               const RedundantFaults& replayed = std::nullopt) {
   acquires(h.at(at_ms).calls("B"), "B", "b1", at_ms, {"n3"});
   access(h, "B", 1, 0, kAcceptedWrite, at_ms + 2);
   access(h, "A", 2, 0, kAcceptedWrite, at_ms + 100);
-  return explained(h.ends(at_ms + 200));
+  h.ends(at_ms + 200);
+  return explain(h.history, h.check(), std::nullopt, replayed);
 }
 
 TEST(ExplainFailover, DoesNotAttributePromotionToClockFault) {
@@ -117,82 +117,48 @@ TEST(ExplainFailover, DemotionThatDiscardsRenewalsIsCause) {
   }
 }
 
-// Returns the causes when n3 is promoted without A's key. `change` adds events before the failover.
-std::string causes_of_promotion(const std::vector<std::string>& faults, std::int64_t manual,
-                                const std::function<void(HistoryBuilder&)>& change) {
-  HistoryBuilder h = with_replicas(faults);
-  acquires(h.at(200).calls("A"), "A", "a1", 200);
-  change(h);
-  h.at(1'000).at_node(Kind::node_crashed, "n1");
-  if (manual != 0) inject_fault(h, manual, 6'000);
-  h.at(6'000).at_node(Kind::node_promoted, "n3").at_node(Kind::master_changed, "n3", h.node("n1"));
-  const Explanation why = second_owner_at_n3(h, 7'000);
-  return text_of(why.causes) + why.other_faults;
-}
-
-TEST(ExplainFailover, PauseOfPromotedReplicaIsCause) {
-  const std::vector<std::string> faults = {"pause n3", "promote n3 to master"};
-  const auto pause = [](HistoryBuilder& h) {
+// The history cannot tell whether Sentinel would have chosen n2 without the pause. A replay can.
+TEST(ExplainFailover, PauseOfReplicaIsStepUnlessReplayDoesNotNeedIt) {
+  const auto causes_of = [](const RedundantFaults& replayed) {
+    HistoryBuilder h = with_replicas({"pause n2"});
+    acquires(h.at(200).calls("A"), "A", "a1", 200);
     inject_fault(h, 1, 201);
-    h.at_node(Kind::node_paused, "n3");
+    h.at_node(Kind::node_paused, "n2");
+    h.at(1'000).at_node(Kind::node_crashed, "n1");
+    h.at(6'000)
+        .at_node(Kind::node_promoted, "n3")
+        .at_node(Kind::master_changed, "n3", h.node("n1"));
+    const Explanation why = second_owner_at_n3(h, 7'000, replayed);
+    return text_of(why.causes) + why.other_faults;
   };
-  const std::string causes = causes_of_promotion(faults, 2, pause);
-  EXPECT_NE(causes.find("n3 was paused and never resumed (F1: pause n3)\n"), std::string::npos)
-      << causes;
-  const std::string woken = causes_of_promotion(faults, 2, [&](HistoryBuilder& h) {
-    pause(h);
-    h.at(500).at_node(Kind::node_resumed, "n3");
-  });
-  EXPECT_EQ(woken.find("n3 was paused"), std::string::npos) << woken;
+  const std::string step = "n2 was paused and never resumed (F1: pause n2)\n";
+  EXPECT_NE(causes_of(std::nullopt).find(step), std::string::npos);
+  EXPECT_NE(causes_of(Redundancy()).find(step), std::string::npos);
+
+  const std::string needless = causes_of(Redundancy{.faults = {1}});
+  EXPECT_EQ(needless.find(step), std::string::npos) << needless;
+  EXPECT_TRUE(needless.ends_with("not needed for the violation: F1: pause n2")) << needless;
 }
 
-// Without the pause, Sentinel could have chosen n2. A manual promotion of n3 is unaffected.
-TEST(ExplainFailover, PauseOfOtherReplicaIsCauseOnlyWithSentinel) {
-  for (const bool manual : {false, true}) {
-    const std::string causes =
-        causes_of_promotion({"pause n2", "promote n3 to master"}, manual ? 2 : 0, [](auto& h) {
-          inject_fault(h, 1, 201);
-          h.at_node(Kind::node_paused, "n2");
-        });
-    EXPECT_EQ(causes.find("n2 was paused") == std::string::npos, manual) << causes;
-  }
-}
-
-// Returns the causes when the key of a WAIT 1 lock expires. `change` adds replica events.
-std::string causes_of_expiry(const std::function<void(HistoryBuilder&)>& change) {
+// WAIT 1 fails while both replicas are paused.
+TEST(ExplainFailover, ReplicasThatCouldNotConfirmARenewalAreCauses) {
   HistoryBuilder h = with_replicas({"pause n2", "pause n3"});
   h.lock().replicas = 1;
   h.lock().watchdog = true;
   acquires(h.at(200).calls("A"), "A", "a1", 200);
   inject_fault(h, 1, 500);
   h.at_node(Kind::node_paused, "n2");
-  change(h);
+  inject_fault(h, 2, 550);
+  h.at_node(Kind::node_paused, "n3");
+  h.at(3'500).does(Kind::renewal_sent, "A");
   h.at(10'201).key(Kind::key_expired, "n1", "", "a1").at(11'000).calls("B");
   acquires(h, "B", "b1", 11'000, {"n1"});
-  access(h, "B", 1, 0, kAcceptedWrite, 11'002);
-  access(h, "A", 2, 0, kAcceptedWrite, 11'100);
-  return text_of(explained(std::move(h.ends(11'200))).causes);
-}
-
-// WAIT 1 fails only while both replicas are paused.
-TEST(ExplainFailover, ReplicasThatCouldNotConfirmARenewalAreCauses) {
-  const auto pause_n3 = [](HistoryBuilder& h) {
-    inject_fault(h, 2, 550);
-    h.at_node(Kind::node_paused, "n3");
-  };
-  const std::string both = causes_of_expiry(pause_n3);
-  EXPECT_NE(both.find("n2 and n3 were paused"), std::string::npos) << both;
-  const std::string one = causes_of_expiry([](HistoryBuilder&) {});
-  EXPECT_EQ(one.find("paused"), std::string::npos) << one;
-  const std::string for_a_moment = causes_of_expiry([&](HistoryBuilder& h) {
-    pause_n3(h);
-    h.at(650).at_node(Kind::node_resumed, "n2").at_node(Kind::node_resumed, "n3");
-  });
-  EXPECT_EQ(for_a_moment.find("paused"), std::string::npos) << for_a_moment;
+  const std::string causes = text_of(explained(std::move(h.ends(11'200))).causes);
+  EXPECT_NE(causes.find("n2 and n3 were paused"), std::string::npos) << causes;
 }
 
 // A never learns that n3 was promoted, so the partition between A and n3 is irrelevant.
-TEST(ExplainFailover, AttributesPromotionToSentinelPartition) {
+TEST(ExplainFailover, NamesThePartitionsThatAReplayNeeds) {
   HistoryBuilder h =
       with_replicas({"hold back traffic between s1 and n1", "hold back traffic between s2 and n1",
                      "hold back traffic between A and s1", "hold back traffic between A and n3"});
@@ -209,14 +175,13 @@ TEST(ExplainFailover, AttributesPromotionToSentinelPartition) {
   h.at_node(Kind::master_changed, "n3", h.node("n1"));
   h.at(5'000).does(Kind::renewal_sent, "A");
   h.at(10'200).key(Kind::key_expired, "n3", "", "a1");
-  const Explanation why = second_owner_at_n3(h, 10'300);
+  const Explanation why = second_owner_at_n3(h, 10'300, Redundancy{.faults = {4}});
   const std::string causes = text_of(why.causes);
-  EXPECT_NE(causes.find(
-                "A could not reach Sentinel s1 to discover the new master (F3: hold back traffic "
-                "between A and s1)\n"
-                "n3 was promoted to master; Sentinels s1 and s2 could not reach n1 (F1 and F2)\n"),
-            std::string::npos)
-      << causes;
+  for (const char* step :
+       {"A could not reach Sentinel s1 to discover the new master (F3: ",
+        "faults F1 and F2: hold back traffic between s1 and n1", "n3 was promoted to master\n"}) {
+    EXPECT_NE(causes.find(step), std::string::npos) << causes;
+  }
   EXPECT_EQ(fault_at(h, why, Kind::link_down, "n3"), kNoStep);
 }
 

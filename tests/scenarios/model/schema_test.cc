@@ -112,15 +112,12 @@ TEST(Schema, DescribesEveryEventOfRequires) {
   std::string rest = errors[0].substr(errors[0].rfind(": ") + 2);
   const std::string described =
       schema(false).at("properties").at("requires").at("description").get<std::string>();
-  const std::string readme =
-      read_text_file(HOLDFAST_SOURCE_DIR "/scenarios/docs/format.md").value();
   std::size_t events = 0;
   for (; !rest.empty(); ++events) {
     const std::string event = rest.substr(0, rest.find(", "));
     rest.erase(0, event.size() + 2);
 
-    EXPECT_NE(described.find(event), std::string::npos) << event;
-    EXPECT_NE(readme.find("`" + event), std::string::npos) << event;
+    EXPECT_NE(described.find("`" + event), std::string::npos) << event;
   }
   EXPECT_GT(events, 15u);
 }

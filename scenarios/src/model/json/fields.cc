@@ -58,7 +58,6 @@ std::string_view server_key_hint(std::string_view key) {
 // for a lock option.
 std::string unknown_key_hint(const std::string& key, const ObjectKeys& keys,
                              const std::vector<std::string>& known) {
-  if (key == "max_unused") return R"(; it is now named "max_blocked")";
   std::string elsewhere(keys.name == keys::server.name ? server_key_hint(key) : "");
   if (elsewhere.empty()) elsewhere = misplaced_key_hint(key, keys);
   if (!elsewhere.empty()) return elsewhere;

@@ -1,5 +1,5 @@
 // What each directive of Redis and Sentinel does to a lock. It is simulated, it is a gap of the
-// model, or it is harmless. format.md lists the first two kinds for users.
+// model, or it is harmless. format.md lists the first kind for users.
 #pragma once
 
 #include <cstdint>

@@ -341,6 +341,7 @@ void infer_use_of_resources(Scenario& scenario) {
     guarded.has_blind_writes = std::ranges::any_of(scenario.clients, [&](const ClientSpec& one) {
       return writes_blindly(scenario, one, guarded);
     });
+    guarded.repeats_task = guarded.is_task() && guarded.has_blind_writes;
   }
 }
 

@@ -67,6 +67,13 @@ RowMeasurement FormMeter::measure(const FaultForm& form) && {
     must_be_exact_ = true;  // Even a harmless form has a page.
     try_size(*last_inexact_, last_inexact_->size);
   }
+
+  // The page of a long job must have that job. The heartbeats of more than an hour cost too much.
+  const Duration longest = std::min<Duration>(record_.largest(), std::chrono::hours(1));
+  if (row_.sizes_job() && record_.has_one_holder() && record_.shown_size() < longest) {
+    must_be_exact_ = true;
+    run({.variant = &form.variants.front(), .size = longest});
+  }
   return std::move(record_).finish(form);
 }
 

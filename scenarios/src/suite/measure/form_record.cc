@@ -34,16 +34,27 @@ void FormRecord::add(const WitnessPtr& run, Duration size) {
   if (!has_witness() || seen.blocked > figures_.blocked) {
     figures_.blocked = seen.blocked;
     witnesses[Column::blocked] = run;
-    if (figures_.has_one_holder) witnesses.values.fill(run);
+  }
+
+  // A cell without harm is shown by the hardest run in which the fault has met a holder.
+  const auto hardness = [](const Observation& one, Duration its_size) {
+    return std::tuple(one.had_effect && one.is_complete, !one.holds_of_a.empty(),
+                      one.promotion.has_value(), one.has_recovered(), its_size, one.blocked);
+  };
+  const WitnessPtr& shown = witnesses[Column::holders];
+  if (figures_.has_one_holder &&
+      (!shown || hardness(seen, size) > hardness(shown->seen, shown_size_))) {
+    witnesses[Column::holders] = witnesses[Column::data] = run;
+    shown_size_ = size;
   }
   if (!seen.has_harm()) return;
 
   const bool is_first = std::exchange(figures_.has_one_holder, false);
   const bool is_worse = seen.measured.data > witnesses[Column::data]->seen.measured.data;
   if (is_first || is_worse) witnesses[Column::data] = run;
-  if (is_first || size < harmful_size_ || (size == harmful_size_ && is_worse)) {
+  if (is_first || size < shown_size_ || (size == shown_size_ && is_worse)) {
     witnesses[Column::holders] = run;
-    harmful_size_ = size;
+    shown_size_ = size;
   }
 }
 
@@ -81,7 +92,7 @@ RowMeasurement FormRecord::finish(const FaultForm& form) && {
 bool FormRecord::would_change(const Observation& seen, Duration size, Duration error) const {
   const auto is_new = [&](const check::Finding& bug) { return !result_.bugs.contains(bug.key()); };
   const bool has_new_harm =
-      seen.has_harm() && (figures_.has_one_holder || size < harmful_size_ ||
+      seen.has_harm() && (figures_.has_one_holder || size < shown_size_ ||
                           seen.measured.data > result_.witnesses[Column::data]->seen.measured.data);
   return has_new_harm || !seen.is_complete || (has_ordered_tokens_ && !seen.has_ordered_tokens) ||
          std::ranges::any_of(seen.bugs, is_new) || seen.blocked > rounded_blocked_time() - error;

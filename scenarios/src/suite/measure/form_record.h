@@ -31,6 +31,8 @@ class FormRecord {
   bool has_completed(Duration size) const { return completed_sizes_.contains(size); }
 
   Duration largest() const { return result_.largest; }
+  // Returns the size in the witness of the tolerance: the smallest with harm, once there is any.
+  Duration shown_size() const { return shown_size_; }
   bool has_one_holder() const { return figures_.has_one_holder; }
   Duration tolerance() const { return figures_.tolerance; }
   Duration blocked() const { return figures_.blocked; }
@@ -47,7 +49,7 @@ class FormRecord {
   RowMeasurement result_;
   Figures figures_;
   std::set<Duration> completed_sizes_{Duration()};
-  Duration harmful_size_{};  // The smallest so far, once a run had harm.
+  Duration shown_size_{};
   bool is_tested_ = false, has_ordered_tokens_ = true;
 };
 

@@ -1,4 +1,16 @@
 // The rows of a test's table, and what is measured for each.
+//
+// A row is a whole incident. For another way in which an existing one happens, add a form instead.
+// To add a row:
+//
+// 1. Add it to Row and kRows. Baselines store its name, so choose that for good.
+// 2. Return its forms from fault_forms.cc, or none if it does not apply. slot_migrations() in
+//    server_forms.cc is a short example. In requirements.cc, say what a lock file needs for it, and
+//    in circumstances_of() which gaps of the model touch it.
+// 3. In tests/program/suite, test one lock that survives it and one that does not. If the meter
+//    misses a harm, first look for an instant that a run could reveal (observation.h), and only
+//    then add an attack (attack.h).
+// 4. Teach tests/audits/table to attack it, and describe it in table.md.
 #pragma once
 
 #include <algorithm>

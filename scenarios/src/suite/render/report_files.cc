@@ -109,15 +109,15 @@ report::Report as_report(const std::vector<TestResult>& results) {
 
 // Returns the tables, what got worse, and the findings, for a pull request.
 std::string render_test_markdown(const std::vector<TestResult>& results) {
-  const auto md = [](const std::string& text) {
-    return report::escape_markdown(report::without_local_paths(text));
-  };
+  const auto md = [](const std::string& text) { return report::escape_markdown(text); };
   std::string verdicts, details;
   for (const TestResult& one : results) {
     verdicts += fmt::format("- **{}** {}: {}.\n", one.has_passed() ? "passed" : "failed",
                             md(one.name), md(one.headline()));
     if (!one.libraries.empty()) verdicts += "  - Tested " + md(one.libraries) + ".\n";
-    for (const std::string& warning : one.warnings()) verdicts += "  - " + md(warning) + "\n";
+    for (const std::string& warning : one.warnings()) {
+      verdicts += "  - " + md(report::without_local_paths(warning)) + "\n";
+    }
 
     for (const ExplainedExample& example : one.findings) {
       if (example.finding.is_limit() && !example.fails) continue;

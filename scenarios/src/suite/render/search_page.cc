@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 
+#include "reports/render/escape.h"
 #include "reports/render/html.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/suite/render/summary.h"
@@ -16,8 +17,12 @@ report::Html finding_card(const ExplainedExample& example, const std::string& fi
   constexpr std::array kTones = {"bad", "warn", "info"};
   const check::LabelledCause cause = example.labelled();
   const report::Html mistake = report::mistake_items(example.run);
+  report::Html ids;
+  for (const std::string& id : example.ids()) ids += report::html("<code>{}</code><br>", id);
   return report::html_template(
-      "finding.html", {{"fails", example.fails ? "yes" : ""},
+      "finding.html", {{"ids", ids},
+                       {"after", example.finding.is_limit() ? needs_text(example) : ""},
+                       {"fails", example.fails ? "yes" : ""},
                        {"badge", report::html_badge(kTones[static_cast<std::size_t>(cause.label)],
                                                     name(cause.label))},
                        {"heading", heading(example)},
@@ -82,13 +87,13 @@ report::Html verdict_lines(const TestResult& search, bool is_single) {
   if (!is_single) {
     const report::Html badge = search.has_passed() ? report::html_badge("good", "passed")
                                                    : report::html_badge("bad", "failed");
-    file = report::html("{} {}: ", badge, search.file);
+    file = report::html("{} {}: ", badge, report::without_local_paths(search.file));
   }
   report::Html lines = report::html("<p>{}{}.</p>", file, search.headline());
   const std::string changed = search.table ? changed_settings_text(*search.table) : "";
   if (!changed.empty()) lines += report::html("<p><b>{}</b></p>", changed);
   for (const std::string& warning : search.warnings()) {
-    lines += report::html(R"(<p class="warn">{}</p>)", warning);
+    lines += report::html(R"(<p class="warn">{}</p>)", report::without_local_paths(warning));
   }
   return lines;
 }
@@ -115,9 +120,11 @@ std::string render_search_page(const std::vector<TestResult>& results) {
     }
   }
 
-  const std::string name = is_single ? results[0].name : report::counted(results.size(), "file");
+  const auto failed = std::ranges::count(results, false, &TestResult::has_passed);
+  const bool has_passed = failed == 0;
+  std::string name = is_single ? results[0].name : report::counted(results.size(), "file");
+  if (!has_passed && failed < std::ssize(results)) name = fmt::format("{} of {}", failed, name);
   fields["name"] = name;
-  const bool has_passed = std::ranges::all_of(results, &TestResult::has_passed);
   fields["tone"] = has_passed ? "good" : "bad";
   fields["verdict"] = has_passed ? "Passed" : "Failed";
   return report::html_page(name + ": test", "search.html", fields);

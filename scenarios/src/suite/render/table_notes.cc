@@ -406,9 +406,10 @@ std::vector<std::string> table_notes(const TestResult& search) {
   add_protection_note(table, notes);
 
   if (search.has_requirement && !search.misses_requirement()) {
-    const bool is_partial = table.is_filtered || search.lacks_required_row;
-    notes.emplace_back(is_partial ? "The file's requirements were checked only in part."
-                                  : "The lock meets the file's requirements.");
+    notes.push_back(search.unchecked_limits.empty()
+                        ? "The lock meets the file's requirements."
+                        : fmt::format("The requirements were not fully checked for {}.",
+                                      report::listed(search.unchecked_limits)));
   }
   if (table.differences) {
     add_comparison(search, notes);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "reports/render/escape.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/suite/render/table_notes.h"
 #include "scenarios/src/suite/render/table_text.h"
@@ -82,20 +83,31 @@ const char* tone_of(const TableRow& row, Column column) {
   return figures.data == Data::fenced ? "warn" : "bad";
 }
 
-Html cell(const TestResult& search, const TableRow& row, Column column) {
-  const Table& table = *search.table;
+// Returns the figure of a row or a form, with a link to its run and the name of the form.
+Html linked_figure(const TestResult& search, const TableRow& row, Column column) {
   std::string text = cell_text(row, column);
-  if (text.empty()) return html("<td></td>");
+  if (text.empty() || !row.measured.figures) return text;
   if (const std::size_t arrow = text.find("->"); arrow != text.npos) text.replace(arrow, 2, "→");
 
-  Html content = text;
-  if (row.measured.figures) {
-    content = html(R"(<a href="{}.html">{}</a>)", page_name(search, row.evidence_of(column)), text);
+  Html content =
+      html(R"(<a href="{}.html">{}</a>)", page_name(search, row.evidence_of(column)), text);
+  const std::string& form = row.measured.form[column];
+  const bool names_form = !form.empty() && (column != Column::data || row.forms.empty());
+  if (names_form) content += html(" <small>{}</small>", form);
+  return content;
+}
+
+Html cell(const TestResult& search, const TableRow& row, Column column) {
+  const Table& table = *search.table;
+  Html content = linked_figure(search, row, column);
+
+  // A form can get worse while another one still decides the row's figure.
+  const TableRow& part = row.failing_part();
+  if (part.regresses(column) && cell_text(part, column) != cell_text(row, column)) {
+    content += html("<p>{}</p>", linked_figure(search, part, column));
   }
-  if (const std::string& form = row.measured.form[column];
-      !form.empty() && column != Column::data) {
-    content += html(" <small>{}</small>", form);
-  }
+  if (content.markup.empty()) return html("<td></td>");
+
   if (const auto gauge = gauge_of(row, column)) {
     content += bar(*gauge, full_scale(table, column));
   }
@@ -117,7 +129,7 @@ Html table_card(const TestResult& search) {
   for (const std::string& note : table_notes(search)) notes += html("<p>{}</p>", note);
 
   return report::html_template("table.html",
-                               {{"title", table_title(search)},
+                               {{"title", report::without_local_paths(table_title(search))},
                                 {"holders", column_title(table, Column::holders)},
                                 {"has_requirement", search.has_requirement ? "yes" : ""},
                                 {"has_baseline", table.differences ? "yes" : ""},
@@ -134,9 +146,13 @@ Html failing_row_cards(const TestResult& search) {
           one.is_command ? html(R"(<code class="command">{}</code>)", one.text) : Html(one.text);
       details += html("<dt>{}</dt><dd>{}</dd>", report::capitalized(one.label), text);
     }
+    for (const CellEvidence* evidence : leading_evidence(failure.row->failing_part())) {
+      details += html(R"(<dt>Run</dt><dd><a href="{}.html">See the timeline</a></dd>)",
+                      page_name(search, *evidence));
+    }
     cards += html(R"(<section class="card"><h2 class="bad">{} <small>{}</small></h2>)"
                   R"(<dl class="facts">{}</dl></section>)",
-                  failure_heading(*failure.row), search.file, details);
+                  failure_heading(*failure.row), report::without_local_paths(search.file), details);
   }
   return cards;
 }

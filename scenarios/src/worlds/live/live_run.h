@@ -1,5 +1,10 @@
 // Runs a scenario once against real servers, with one process per client, and records
 // its history.
+//
+// A Backend owns the servers and the network links to them. Each client runs `holdfast
+// live-client`, and reports its events through a pipe. A driver starts through holdfast-runtime,
+// which here only sets its environment. If a fault moves a host name, each server gets a loopback
+// address of its own, and the clients preload shim/host_shim.c to resolve the names.
 #pragma once
 
 #include <atomic>

@@ -41,6 +41,8 @@ class HistoryWriter final : public sim::ServerObserver {
   std::function<void(const history::Event&)> on_event;  // May be empty.
   // If set, gets the key_* events of all keys, also of those that are no locks.
   std::function<void(history::Kind, const Key&)> on_key_change;
+  // If set, gets each command once for each key of a lock that it has used.
+  std::function<void(const Key&, const Command&)> on_command;
 
   // sim::ServerObserver
   void not_simulated(std::string_view feature) override;

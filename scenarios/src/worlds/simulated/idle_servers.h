@@ -6,6 +6,9 @@
 // So none is skipped before the last fault of a server is over. Each failover thus happens as in
 // the exact run of its seed, which the table relies on when it places a rival or the end of a
 // fault.
+//
+// Heartbeats never resume: if a client then disturbs a server, the run starts again with them.
+// Replication keeps running, because WAIT depends on it.
 #pragma once
 
 #include <cstdint>

@@ -32,8 +32,12 @@ struct ServerKey {
   std::string name, value;  // A collection's value lists its members.
   history::NodeId node = 0;
   history::Nanos deadline = history::kNoTtl;
-  history::Event
-      write;  // When a client last wrote this value or set its TTL, perhaps on another node.
+  std::uint32_t command = 0;  // The Message::number of the command that last changed it.
+};
+
+// What a command has met in a key, and what it was sent with. The values are complete.
+struct ComparedValues {
+  std::vector<std::string> stored, sent;
 };
 
 class SimRun {
@@ -54,9 +58,10 @@ class SimRun {
   std::vector<report::OutputLine> record_messages(std::uint64_t seed, history::Nanos focus);
   const traffic::Traffic& traffic() const;  // Of an application. Valid like history().
   const std::vector<traffic::Conclusion>& conclusions() const;  // They point into traffic().
-  // Like run(), but returns the keys that the lock's servers have at the time `at`. Not for an
-  // application.
+  // Simulates one seed up to the time `at`, and reads the keys of the lock's servers.
   std::vector<ServerKey> keys_at(std::uint64_t seed, history::Nanos at);
+  // Simulates one seed up to a command of its history, which must have run.
+  ComparedValues values_of(std::uint64_t seed, const history::Message& command);
   // Simulates one seed up to the probe's time, and fills in its stacks. Leaves history() invalid.
   void probe_stacks(std::uint64_t seed, external::StackProbe& probe);
   // Throws external::Failure if the last run had child processes, and its fingerprint differs from

@@ -183,7 +183,8 @@ TEST_F(TlsLock, ExampleOfTheGuideConnects) {
   holdfast::Client client({.nodes = {address}, .tls = tls});
   // [tls]
   EXPECT_TRUE(Lock(client, kJob).try_lock());
-  expect_documented("lockcore/README.md", "tests/lockcore/io/tls/tls_lock_test.cc", "tls");
+  expect_documented("lockcore/include/holdfast/tls_options.h",
+                    "tests/lockcore/io/tls/tls_lock_test.cc", "tls");
 }
 
 }  // namespace

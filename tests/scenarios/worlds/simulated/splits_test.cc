@@ -102,7 +102,7 @@ TEST(DelayBetweenServers, LastsUntilItsMessagesHaveArrived) {
   EXPECT_THAT(ends_of(run, contract::Fault::Type::replication), testing::ElementsAre(32));
   EXPECT_THAT(ends_of(run, contract::Fault::Type::silence), testing::IsEmpty());
   EXPECT_THAT(causes_from_first_fault(run),
-              testing::ElementsAre(testing::StartsWith("replication to r1 was delayed")));
+              testing::ElementsAre(testing::StartsWith("fault F1: delay traffic")));
 }
 
 }  // namespace

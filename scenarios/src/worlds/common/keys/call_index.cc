@@ -22,6 +22,10 @@ CallIndex::CallIndex(const history::History& history)
     }
     if (!event.is(Kind::attempt_sent, Kind::renewal_sent, Kind::acquire_returned)) continue;
     if (event.token == 0) continue;
+    if (event.is(Kind::attempt_sent) && !setup_.callers.empty()) {
+      const std::tuple request(setup_.process_of(event.actor), event.at, event.token);
+      if (!attempts_.emplace(request, event.actor).second) attempts_[request] = 0;
+    }
 
     TokenUse& use = uses_[event.token];
     if (!use.reported) use = {event.actor, event.resource, true};
@@ -40,7 +44,6 @@ void CallIndex::add(const Event& event) {
     acquires_[{setup_.process_of(event.actor), event.at}] = event.resource;
     next = Call::acquire;
   } else if (event.is(Kind::acquire_returned) && event.acquired()) {
-    if (current == Call::acquire) phases.back().succeeded = event.at;
     next = Call::lease;
   } else if (event.is(Kind::held_called, Kind::held_returned)) {
     if (current != Call::lease && current != Call::nested) return;
@@ -73,13 +76,12 @@ CallIndex::Owner CallIndex::owner(const Event& command, Call likely) const {
   if (command.caller != 0) return {command.caller};
   const ActorId user = use_of(command.token).client;
   if (user != 0 && setup_.process_of(user) == process) return {user};
+  const auto attempt = attempts_.find({process, command.sent_at(), command.token});
+  if (attempt != attempts_.end() && attempt->second != 0) return {attempt->second};
 
   const auto rank = [&](ActorId client) {
     const Phase now = phase(client, command.resource, command.sent_at());
-    // Callers that share a token send equal commands. The one that wrote is then the next winner's.
-    const bool wins = use_of(command.token).reported && now.succeeded >= command.at;
-    const Nanos succeeded = wins ? now.succeeded : INT64_MAX;
-    return std::tuple(now.call == likely, -succeeded, now.call != Call::background, now.from);
+    return std::tuple(now.call == likely, now.call != Call::background, now.from);
   };
   Owner found{process};
   for (const history::Caller& caller : setup_.callers) {

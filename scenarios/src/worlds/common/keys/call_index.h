@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -18,7 +19,6 @@ class CallIndex {
     history::GrantId grant = 0;  // The client's latest acquire call.
     history::Call call = history::Call::background;
     bool follows_cancel = false;
-    history::Nanos succeeded = INT64_MAX;  // For a successful acquire, when it returned the lock.
   };
   // The client and the lock that reported a token. A field is 0 if nobody reported the token, or if
   // the reports disagree about that field.
@@ -44,8 +44,7 @@ class CallIndex {
   };
   // Returns the client of `command.actor`'s process for which the command counts: its sender, or
   // else the one whose token it has, or else the one that is in a call of the kind `likely`.
-  // If several are, the owner is ambiguous, and no key may count for it, unless they share its
-  // token.
+  // If several are, the owner is ambiguous, and no key may count for it.
   Owner owner(const history::Event& command, history::Call likely) const;
   // Returns true if, when the command was sent, the latest call on its lock by some client of its
   // process was an acquire that had been cancelled.
@@ -60,6 +59,9 @@ class CallIndex {
   std::map<std::pair<history::ActorId, history::ResourceId>, std::vector<Phase>> phases_;
   std::map<std::pair<history::ActorId, history::Nanos>, history::ResourceId> acquires_;
   std::vector<TokenUse> uses_;
+  // Who has recorded an attempt, by its process, time and token. 0 means several callers.
+  std::map<std::tuple<history::ActorId, history::Nanos, history::TokenId>, history::ActorId>
+      attempts_;
 };
 
 }  // namespace holdfast::worlds

@@ -318,9 +318,13 @@ class KeyResolver {
     emit(id, Kind::key_ttl_changed, command, deadline_of(entry, write));
   }
 
-  // Returns true if another caller in the owner's process has replaced an expiry time that is over.
-  // An owner that is only working, and has no watchdog, sends nothing.
-  bool is_from_neighbour(const Entry& entry, const Event& write) {
+  // Returns true if another caller in the owner's process has stored a string in its acquire.
+  // Without a record of the sender, that is known only for an expiry time that is over: an owner
+  // that is only working, and has no watchdog, sends nothing.
+  bool is_from_neighbour(const Entry& entry, const Member& member, const Event& write) {
+    if (write.caller != 0 && write.sent_by == history::SentBy::acquire && is_string(member)) {
+      return write.caller != entry.owner;
+    }
     const history::LockSetup& lock = *locks_.at(entry.lock);
     if (!entry.timed || lock.watchdog || write.at < entry.lease_from + lock.ttl ||
         extending_.contains(entry.grant)) {
@@ -337,7 +341,7 @@ class KeyResolver {
 
     const Entry entry = entries_[change.id];
     if (entry.is_note) return;
-    const bool own = is_own(entry, write) && !is_from_neighbour(entry, write);
+    const bool own = is_own(entry, write) && !is_from_neighbour(entry, member, write);
     const TokenId token = token_in(member);
     Event command = by_owner(write, entry);
     if (!own || command.call() == Call::background || (token != 0 && token != entry.token)) {
@@ -690,8 +694,8 @@ class KeyResolver {
   // Records a gap in the evidence if it is unknown which caller wrote a key. The checker would
   // otherwise blame one of them for whatever became of the key.
   void check_owner(const Entry& entry) {
-    const bool is_reported = calls_.use_of(entry.token).reported;
-    if (entry.is_ambiguous && !entry.is_note && !is_reported && keys_[entry.key].chosen) {
+    const bool has_own_token = calls_.use_of(entry.token).client != 0;
+    if (entry.is_ambiguous && !entry.is_note && !has_own_token && keys_[entry.key].chosen) {
       add_gap(entry.lock, kUnknownWriter);
     }
   }

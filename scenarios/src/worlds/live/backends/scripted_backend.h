@@ -13,6 +13,9 @@
 //   SERVER_ID                 The position of this server in SERVER_PEERS, counted from 1.
 //   SERVER_PRIMARY_PORT       On a standby, the port from which it must replicate.
 //   SERVER_SYNCHRONOUS        Is set only on a primary whose standby is synchronous.
+//
+// To add a system, write such a script, and add its name to the scenario parser and the schema. If
+// it elects a leader, also add it to Scenario::elects_leader().
 #pragma once
 
 #include <atomic>
