@@ -28,7 +28,7 @@ endif()
 configure_package_config_file(holdfast-config.cmake.in holdfast-config.cmake
   INSTALL_DESTINATION ${package_dir})
 write_basic_package_version_file(holdfast-config-version.cmake
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY SameMajorVersion)
 file(RELATIVE_PATH prefix_from_pc /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
 # The headers need C++20. GCC and clang place an option given with -Wp before the user's own -std, so
 # this one is only a default, wherever it appears on the command line.

@@ -2,8 +2,8 @@
 #pragma once
 
 // CMake reads the version from these three lines.
-#define HOLDFAST_VERSION_MAJOR 0
-#define HOLDFAST_VERSION_MINOR 9
+#define HOLDFAST_VERSION_MAJOR 1
+#define HOLDFAST_VERSION_MINOR 0
 #define HOLDFAST_VERSION_PATCH 0
 
 // The version as one number, for use in #if. Version 1.2.3 is 1002003.

@@ -8,7 +8,7 @@ if(HOLDFAST_SUBDIRECTORY)
   FetchContent_Declare(holdfast SOURCE_DIR ${HOLDFAST_SUBDIRECTORY})
   FetchContent_MakeAvailable(holdfast)
 else()
-  find_package(holdfast 0.9 REQUIRED COMPONENTS ${CONSUMER_COMPONENTS})
+  find_package(holdfast 1.0 REQUIRED COMPONENTS ${CONSUMER_COMPONENTS})
 endif()
 
 if(TARGET holdfast::prometheus)
