@@ -307,6 +307,11 @@ bool is_from_later_version(const std::string& text) {
   return false;
 }
 
+bool is_of_other_version(const Baseline& baseline) {
+  const auto recorded = baseline.versions.find("Holdfast");
+  return recorded == baseline.versions.end() || recorded->second != Json(HOLDFAST_VERSION).dump();
+}
+
 bool is_blocked_longer(Duration now, Duration before, Duration retry) {
   if (before >= kUntilRepaired) return now > before;
   // Rounding can make two times that are nearly equal differ by one step.

@@ -40,6 +40,9 @@ std::variant<Baseline, model::ParseError> parse_baseline(const std::string& text
 // Returns true if a later version of Holdfast has written `text`, even if it is no valid baseline.
 bool is_from_later_version(const std::string& text);
 
+// Returns true unless this version of Holdfast has recorded `baseline`.
+bool is_of_other_version(const Baseline& baseline);
+
 // Returns true if the blocked time `now` exceeds `before` by more than the measurement's
 // resolution. That is a few of a waiter's `retry` delays, plus a tenth for the timers of servers
 // and clients.

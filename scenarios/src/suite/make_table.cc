@@ -30,7 +30,10 @@ TableMaker::TableMaker(const plan::Subject& subject, Job job, const std::set<Row
       table_.protections.insert(one.protection);
     }
   }
-  if (baseline) table_.differences = differences(subject, job.length, *baseline);
+  if (baseline) {
+    table_.differences = differences(subject, job.length, *baseline);
+    table_.baseline_is_of_other_version = is_of_other_version(*baseline);
+  }
   for (const RowInfo& row : kRows) {
     const bool is_wanted = only.empty() || only.contains(row.id);
     if (!is_wanted && row.id != Row::no_fault) continue;

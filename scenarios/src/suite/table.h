@@ -105,6 +105,7 @@ struct Table {
 
   // The baseline's differences(). It stays empty without a baseline.
   std::optional<std::vector<std::string>> differences = {};
+  bool baseline_is_of_other_version = false;  // Of Holdfast.
 
   // Returns the names of the rows for which `is_wanted` is true.
   std::vector<std::string> rows_where(const std::function<bool(const TableRow&)>& is_wanted) const;

@@ -77,6 +77,11 @@ void add_comparison(const TestResult& search, std::vector<std::string>& notes) {
   if (!worse.empty() && table.differences->empty()) {
     notes.emplace_back("No setting or version has changed since the baseline.");
   }
+  if (!worse.empty() && table.baseline_is_of_other_version) {
+    notes.emplace_back(
+        "Another version of Holdfast recorded the baseline, so a worse result may be a corrected "
+        "measurement. It is one if the commit that added the baseline now has the same result.");
+  }
   if (!added.empty()) notes.push_back("Not yet in the baseline: " + report::listed(added) + ".");
 
   // --update would record nothing.
