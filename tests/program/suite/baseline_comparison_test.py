@@ -39,6 +39,16 @@ def test_figure_is_worse_only_beyond_the_resolution_but_every_change_is_shown():
         assert f" {before} s -> " in holdfast("test --row", row, status=status).output
 
 
+def test_worse_cell_may_be_a_correction_only_if_another_version_recorded_the_baseline():
+    note = "may be a corrected measurement"
+    record(PLAIN)
+    edit_baseline(lambda file: file["rows"]["client crash"].update(blocked="5s"))
+    assert note not in holdfast("test --row", "client crash", status=1).text
+    edit_baseline(lambda file: file["versions"].update(Holdfast="0.9.0"))
+    assert note in holdfast("test --row", "client crash", status=1).text
+    assert note not in holdfast("test --row eviction").text
+
+
 def test_filter_compares_only_its_own_rows():
     record(FENCED)
     write("mylock.json", with_lock(FENCED, fencing=False))
