@@ -23,7 +23,17 @@ TOML_STRING = re.compile(r"""'[^']*'|"(?:\\.|[^"\\])*\"""")
 INCLUDE = re.compile(r"(?:-[rc]|--requirement|--constraint)[\s=]*(.+)")
 
 # A requirements file with any other word in its name, such as "dev" or "old", is secondary.
-MAIN_WORDS = {"requirements", "constraints", "base", "common", "main", "prod", "production", "lock", "frozen"}
+MAIN_WORDS = {
+    "requirements",
+    "constraints",
+    "base",
+    "common",
+    "main",
+    "prod",
+    "production",
+    "lock",
+    "frozen",
+}
 
 
 class Entry(NamedTuple):
@@ -46,8 +56,12 @@ def normalized(name: str) -> str:
 
 def applicable(entries: Iterable[Entry]) -> list[Entry]:
     """Keeps the entries of each package that are meant for this interpreter. If none is, the project
-    runs on another, and its versions still count. An extra counts only if nothing else names the package."""
-    ranked = [((not entry.is_extra, markers.applies(entry.marker, unknown=True)), entry) for entry in entries]
+    runs on another, and its versions still count. An extra counts only if nothing else names the package.
+    """
+    ranked = [
+        ((not entry.is_extra, markers.applies(entry.marker, unknown=True)), entry)
+        for entry in entries
+    ]
     best = {normalized(entry.name): rank for rank, entry in sorted(ranked)}
     return [entry for rank, entry in ranked if rank == best[normalized(entry.name)]]
 
@@ -78,7 +92,11 @@ def from_requirements_file(file: Path) -> Iterator[Entry]:
     """Adds an entry for each pin, unless a range with an undecided marker may apply instead."""
     entries = applicable(from_requirements(requirement_lines(file, set())))
     pins = [(entry, re.fullmatch(r"===?\s*([^\s,*]+)\s*", entry.wanted)) for entry in entries]
-    undecided = {normalized(one.name) for one, pin in pins if not pin and not markers.applies(one.marker, unknown=False)}
+    undecided = {
+        normalized(one.name)
+        for one, pin in pins
+        if not pin and not markers.applies(one.marker, unknown=False)
+    }
     for entry, pin in pins:
         if pin and normalized(entry.name) not in undecided:
             is_lock = file.suffix == ".lock" and not is_secondary(file)
@@ -87,16 +105,22 @@ def from_requirements_file(file: Path) -> Iterator[Entry]:
 
 
 def is_secondary(file: Path) -> bool:
-    return reader_of(file) is from_requirements_file and not MAIN_WORDS.issuperset(normalized(file.stem).split("-"))
+    return reader_of(file) is from_requirements_file and not MAIN_WORDS.issuperset(
+        normalized(file.stem).split("-")
+    )
 
 
 def from_conda(file: Path) -> Iterator[Entry]:
     """Reads the list for pip, and conda's redis-py. Conda's package "redis" is the server."""
     text = read_text(file)
-    for version in re.findall(r"(?m)^ *- +(?:\S+::)?redis-py(?![\w-]) *([<>=!~]*[\d.*]*(?:,[<>=!\d.*]+)*)", text):
+    for version in re.findall(
+        r"(?m)^ *- +(?:\S+::)?redis-py(?![\w-]) *([<>=!~]*[\d.*]*(?:,[<>=!\d.*]+)*)", text
+    ):
         yield Entry("uses", "redis", version)
     for _, block in re.findall(r"(?m)^( *)- +pip:.*((?:\n\1 .*|\n\s*(?:#.*)?$)*)", text):
-        yield from from_requirements(re.findall(r"(?m)^ *- +[\"']?([^#\n]*?)[\"']?\s*(?:#.*)?$", block))
+        yield from from_requirements(
+            re.findall(r"(?m)^ *- +[\"']?([^#\n]*?)[\"']?\s*(?:#.*)?$", block)
+        )
 
 
 def from_table(table: dict[str, Any], is_dependencies: bool = False) -> Iterator[Entry]:
@@ -156,7 +180,9 @@ def from_toml_lock(file: Path) -> Iterator[Entry]:
         fields = dict(re.findall(r'(?m)^(name|version) = "(.*)"', table))
 
         # The value is one marker, or a list or table of alternatives.
-        value = "".join(re.findall(r"(?ms)^(?:resolution-)?markers? = (\[\s*$.*?^\]|[^\n]*)", table))
+        value = "".join(
+            re.findall(r"(?ms)^(?:resolution-)?markers? = (\[\s*$.*?^\]|[^\n]*)", table)
+        )
         strings = TOML_STRING.findall(value)
         marker = " or ".join(f"({ast.literal_eval(string)})" for string in strings)
         yield from locked(fields["name"], fields.get("version", ""), marker)
@@ -166,7 +192,9 @@ def from_pipfile_lock(file: Path) -> Iterator[Entry]:
     for category, packages in json.loads(read_text(file)).items():
         if category != "_meta":
             for name, package in packages.items():
-                yield from locked(name, package.get("version", "").lstrip("="), package.get("markers", ""))
+                yield from locked(
+                    name, package.get("version", "").lstrip("="), package.get("markers", "")
+                )
 
 
 def reader_of(file: Path) -> Callable[[Path], Iterator[Entry]]:

@@ -8,7 +8,10 @@ import sys
 
 OPERAND = r"""(\w+|"[^"]*"|'[^']*')"""
 COMPARISON = re.compile(rf"{OPERAND}\s*([<>=!~]+|\bnot\s+in\b|\bin\b)\s*{OPERAND}")
-VERSIONS = {"python_version": (*sys.version_info[:2], 0), "python_full_version": sys.version_info[:3]}
+VERSIONS = {
+    "python_version": (*sys.version_info[:2], 0),
+    "python_full_version": sys.version_info[:3],
+}
 
 
 def compare(variable: str, operator: str, literal: str) -> bool | None:
@@ -22,7 +25,9 @@ def compare(variable: str, operator: str, literal: str) -> bool | None:
     is_equal = ours[: len(numbers)] == numbers if match[2] else ours == theirs
     is_compatible = ours >= theirs and ours[: len(numbers) - 1] == numbers[:-1]
     results = {"==": is_equal, "!=": not is_equal, "~=": is_compatible}
-    results.update({"<": ours < theirs, "<=": ours <= theirs, ">": ours > theirs, ">=": ours >= theirs})
+    results.update(
+        {"<": ours < theirs, "<=": ours <= theirs, ">": ours > theirs, ">=": ours >= theirs}
+    )
     return results.get(operator)
 
 
@@ -32,7 +37,11 @@ def applies(marker: str, unknown: bool) -> bool:
     def value(node: ast.expr) -> bool:
         if isinstance(node, ast.BoolOp):
             return (all if isinstance(node.op, ast.And) else any)(map(value, node.values))
-        return node.value if isinstance(node, ast.Constant) and isinstance(node.value, bool) else unknown
+        return (
+            node.value
+            if isinstance(node, ast.Constant) and isinstance(node.value, bool)
+            else unknown
+        )
 
     expression = COMPARISON.sub(lambda match: f" {compare(*match.groups())} ", marker)
     try:
@@ -50,4 +59,6 @@ def from_poetry(constraint: str) -> str:
         return f"python_full_version {({'': '==', '^': '>=', '~': '~='}).get(operator, operator)} '{version}'"
 
     alternatives = (re.findall(r"([<>=!~^]*)\s*(\d[\w.*]*)", one) for one in constraint.split("||"))
-    return " or ".join(" and ".join(comparison(*clause) for clause in clauses) for clauses in alternatives)
+    return " or ".join(
+        " and ".join(comparison(*clause) for clause in clauses) for clauses in alternatives
+    )

@@ -73,6 +73,30 @@ void try_lost_release(FormMeter& meter, Experiment experiment) {
   meter.contest(experiment);
 }
 
+// A lock that awaits every master gets no grant while one hangs. If that one resumes, the grant
+// comes with only the rest of the TTL. This bisects for the latest one that the lock accepts.
+WitnessPtr try_late_resume(FormMeter& meter, Experiment experiment, const Observation& alone) {
+  const Duration ttl = meter.stage().parts.ttl;
+  const bool is_granted =
+      !alone.holds_of_a.empty() && alone.holds_of_a.front().begin < Stage::kStart + ttl;
+  if (is_granted || experiment.repair_after) return nullptr;
+
+  // Redlock's usual allowance for drift is a hundredth of the TTL.
+  const Duration resolution = std::max<Duration>(ttl / 100, meter.stage().lead);
+  experiment.waits = false;
+  for (Duration accepted{}, refused = 2 * ttl; refused - accepted > 2 * resolution;) {
+    experiment.repair_after = std::chrono::ceil<Ms>((accepted + refused) / 2);
+    if (meter.run(experiment)->seen.holds_of_a.empty()) {
+      refused = *experiment.repair_after;
+      continue;
+    }
+    if (WitnessPtr harm = meter.contest(experiment)) return harm;
+    accepted = *experiment.repair_after;
+  }
+  return nullptr;
+}
+constexpr Attack kLateResume{.name = "late resume", .if_harmless = try_late_resume};
+
 }  // namespace
 
 const Attack kLostRelease{
@@ -124,19 +148,29 @@ Forms minority_outages(const Stage& stage) {
     FaultForm form{report::counted(count, "server"), {}, static_cast<int>(count)};
     for (const Fault& failure :
          {Fault(model::Crash{}), Fault(model::Pause{}), Fault(plan::rejected_writes())}) {
-      // A lock that asks its masters in turn suffers most if the first ones fail.
-      const auto on_first = [&stage, failure, count](const Placement& at) {
-        Faults faults = std::holds_alternative<model::Crash>(failure)
-                            ? stage.parts.on_masters(model::Crash{.restart_after = at.repair_after},
-                                                     "", at.onset.when)
-                            : stage.parts.on_masters(failure, "", at.onset.when, at.repair_after);
-        faults.resize(count);
-        return faults;
+      const auto on_masters = [&stage, failure, count](bool are_last) {
+        return [&stage, failure, count, are_last](const Placement& at) {
+          Faults faults =
+              std::holds_alternative<model::Crash>(failure)
+                  ? stage.parts.on_masters(model::Crash{.restart_after = at.repair_after}, "",
+                                           at.onset.when)
+                  : stage.parts.on_masters(failure, "", at.onset.when, at.repair_after);
+          if (are_last) std::ranges::reverse(faults);
+          faults.resize(count);
+          return faults;
+        };
       };
+      // A lock may ask its masters in turn. The first ones then delay its keys and renewals, and
+      // the last ones use up the keys that it has already set.
       form.variants.push_back({.for_overlap = kBeforeCalls | kGranted | kAfterRace,
                                .for_recovery = kBeforeCalls,
-                               .faults = on_first,
+                               .faults = on_masters(false),
                                .needs_repair = true});
+      form.variants.push_back(
+          {.for_overlap = kBeforeAcquire, .faults = on_masters(true), .needs_repair = true});
+      if (std::holds_alternative<model::Pause>(failure)) {
+        form.variants.back().attacks = {&kLateResume};
+      }
     }
     forms.push_back(std::move(form));
   }
