@@ -234,7 +234,8 @@ class Attack:
     def minority_outage(self):
         servers = self.rng.sample(self.lock.masters, self.size)
         kind = self.rng.choice(["crash", "pause", "error"])
-        options = ends_after(self.repair, "restart_after" if kind == "crash" else "for")
+        end = self.draw_end() if kind == "pause" else self.repair  # A crash that ends is a restart.
+        options = ends_after(end, "restart_after" if kind == "crash" else "for")
         return self.reject_writes(servers, options) if kind == "error" else self.on_each(kind, servers, options)
 
     def restart(self):

@@ -129,3 +129,10 @@ def test_outage_lasts_for_a_failover_even_if_the_ttl_is_short():
     servers = {"n1": {"sentinels": 3, "down_after": "4s"}, "n2": {"replica_of": "n1"}}
     row = measure({"servers": servers, "lock": {"protocol": "set-nx-px", "ttl": "1s"}, "work": "500ms"}, "outage")
     assert row["largest"] > 4 and row["forms"]["Redis hangs"]["blocked"] > 4
+
+
+@pytest.mark.parametrize("timeout, has_one_holder", [("50ms", True), ("2.5s", False), ("20s", False)])
+def test_waiting_for_a_hung_minority_can_use_up_the_lease(timeout, has_one_holder):
+    lock = {"servers": {"n1": {}, "n2": {}, "n3": {}}, "work": "1s",
+            "lock": {"protocol": "redlock-wall-clock", "ttl": "3s", "request_timeout": timeout}}
+    assert measure(lock, "minority outage")["one_holder"] == has_one_holder
