@@ -1,7 +1,7 @@
 """Each row is the whole incident that its name says, as an operator would write it in a scenario."""
 
 import pytest
-from harness.program import holdfast, read, read_json, write
+from harness.program import ROOT, holdfast, read, read_json, write
 from harness.tables import DURABLE, FIXED_LEASE, PLAIN, REPLICATED, measure, with_lock
 
 
@@ -133,6 +133,7 @@ def test_outage_lasts_for_a_failover_even_if_the_ttl_is_short():
 
 @pytest.mark.parametrize("timeout, has_one_holder", [("50ms", True), ("2.5s", False), ("20s", False)])
 def test_waiting_for_a_hung_minority_can_use_up_the_lease(timeout, has_one_holder):
+    asks_in_turn = read_json(ROOT / "scenarios/protocols/redlock-wall-clock.json") | {"claim": "deadline"}
     lock = {"servers": {"n1": {}, "n2": {}, "n3": {}}, "work": "1s",
-            "lock": {"protocol": "redlock-wall-clock", "ttl": "3s", "request_timeout": timeout}}
+            "lock": {"protocol": asks_in_turn, "ttl": "3s", "request_timeout": timeout}}
     assert measure(lock, "minority outage")["one_holder"] == has_one_holder
