@@ -55,8 +55,9 @@ def normalized(name: str) -> str:
 
 
 def applicable(entries: Iterable[Entry]) -> list[Entry]:
-    """Keeps the entries of each package that are meant for this interpreter. If none is, the project
-    runs on another, and its versions still count. An extra counts only if nothing else names the package.
+    """Keeps the entries of each package that are meant for this interpreter. If none is, the
+    project runs on another, and its versions still count. An extra counts only if nothing else
+    names the package.
     """
     ranked = [
         ((not entry.is_extra, markers.applies(entry.marker, unknown=True)), entry)

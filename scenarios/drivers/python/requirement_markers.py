@@ -56,7 +56,8 @@ def from_poetry(constraint: str) -> str:
     def comparison(operator: str, version: str) -> str:
         if operator in ("", "~") and version.count(".") < 2:
             return f"python_full_version == '{version}.*'"
-        return f"python_full_version {({'': '==', '^': '>=', '~': '~='}).get(operator, operator)} '{version}'"
+        standard = {"": "==", "^": ">=", "~": "~="}.get(operator, operator)
+        return f"python_full_version {standard} '{version}'"
 
     alternatives = (re.findall(r"([<>=!~^]*)\s*(\d[\w.*]*)", one) for one in constraint.split("||"))
     return " or ".join(

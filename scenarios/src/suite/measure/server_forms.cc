@@ -73,14 +73,17 @@ void try_lost_release(FormMeter& meter, Experiment experiment) {
   meter.contest(experiment);
 }
 
-// A lock that awaits every master gets no grant while one hangs. If that one resumes, the grant
-// comes with only the rest of the TTL. This bisects for the latest one that the lock accepts.
+// A lock that waits for a hung master gets its grant with only the rest of the TTL. A rival can use
+// that once the master has resumed, because it would otherwise be delayed as much.
 WitnessPtr try_late_resume(FormMeter& meter, Experiment experiment, const Observation& alone) {
+  if (experiment.repair_after) return nullptr;
   const Duration ttl = meter.stage().parts.ttl;
-  const bool is_granted =
-      !alone.holds_of_a.empty() && alone.holds_of_a.front().begin < Stage::kStart + ttl;
-  if (is_granted || experiment.repair_after) return nullptr;
+  if (!alone.holds_of_a.empty() && alone.holds_of_a.front().begin < Stage::kStart + ttl) {
+    experiment.repair_after = std::chrono::ceil<Ms>(alone.holds_of_a.front().begin - Stage::kStart);
+    return meter.contest(experiment);
+  }
 
+  // The lock has no timeout below its TTL, so bisect for the latest grant that it accepts.
   // Redlock's usual allowance for drift is a hundredth of the TTL.
   const Duration resolution = std::max<Duration>(ttl / 100, meter.stage().lead);
   experiment.waits = false;
