@@ -261,7 +261,8 @@ std::string describe_node(const History& h, const Event& e) {
         return fmt::format("the host name {} moved to {}, but open connections stayed",
                            node_name(h, e.address()), node);
       }
-      return fmt::format("clients of {} were redirected to {}", node_name(h, e.address()), node);
+      return fmt::format("{} was announced as the master for clients of {}", node,
+                         node_name(h, e.address()));
     case Kind::node_impaired:
       return impaired(h, e);
     case Kind::link_down:

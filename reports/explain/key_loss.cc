@@ -202,7 +202,7 @@ std::string unrenewed_clause(const Record& record, const Grant& grant, const Key
   const EventIndex pause = pause_before_expiry(record, grant, loss);
   const bool is_paused = why.is(Excuse::pause) && pause != kNoEvent;
   if (!grant.watchdog) {
-    return is_paused ? fmt::format("; no watchdog renewed it, and {} was paused", client)
+    return is_paused ? fmt::format("; no watchdog renewed it, and {} had been paused", client)
                      : "; no watchdog renewed it";
   }
   if (is_paused) {

@@ -87,7 +87,8 @@ po::options_description run_options_description() {
       "stop a simulated run after this many events (default: 10000000)");
   add("shard", po::value<std::string>(), kShardHelp);
   add("redis-server", po::value<std::string>(),
-      "live: the server program (default: redis-server or valkey-server on the PATH)");
+      "live: the server program (default: redis-server or valkey-server on the PATH, or "
+      "Debian's redis-check-rdb, which is the same program)");
   add("explain", po::bool_switch(), "explain each violation and test fixes against it");
   add("trace", po::bool_switch(),
       "write the timeline of the first run as HTML and as Chrome trace JSON");

@@ -42,7 +42,8 @@ po::options_description test_options_description() {
       "fault the lock survives. Exits with 1 for a bug, a missed requirement, or a result that is\n"
       "worse than in NAME.baseline.json. The default is the working directory. This runs the\n"
       "project's code. "
-      "With a saved finding, replays only that, step by step.\n\n"
+      "A saved finding is replayed step by step. If its faults no longer fit\n"
+      "the lock's commands, a search takes its place.\n\n"
       "example: holdfast test mylock.json\n\noptions");
   auto add = options.add_options();
   add("update", po::bool_switch(), "record the table as NAME.baseline.json");

@@ -125,8 +125,8 @@ std::string_view store_change(history::Protection protection) {
       return "";
     case version:
       return "In your store, keep a version with the data, and read both under the lock. Write "
-             "with SET version = version + 1 WHERE version = :read, and start again if no row "
-             "matches.";
+             "with UPDATE ... SET version = version + 1 WHERE version = :read, and start again if "
+             "no row matches.";
     case store_token:
       return "In your store, keep a counter with the data, and raise it in the read under the "
              "lock. Write with WHERE token = :read, and start again if no row matches.";

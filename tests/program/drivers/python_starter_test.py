@@ -45,7 +45,7 @@ def test_line_is_in_the_terminal_and_on_the_page(starter):
 
 def test_line_of_a_watchdog_that_nobody_declared(starter):
     starter.edit("\n        return Lease(release=lock.unlock)", HEARTBEAT)
-    assert 'If that is a renewal, set "watchdog": true' in starter.check("test --budget 1runs", 1).output
+    assert "Measured: a watchdog." in starter.check("test --budget 1runs", 1).output
     # The starter's release is broken too.
     result = starter.check("test --faults pause --strict", 1, {"watchdog": True})
     assert re.search(r"line +mylock.py:\d+ in \w+\n +\| client.pexpire", result.output)
@@ -210,7 +210,7 @@ def test_call_that_throws_in_the_drivers_file_before_a_reply_is_no_verdict(start
 def test_constant_ttl_is_named_and_a_wrong_unit_is_a_bug(starter):
     starter.edit("px=round(ttl * 1000)", "ex=6")
     result = starter.check("test --budget 2runs", 1)
-    assert re.search('a TTL of 6 s, but mylock.json says 1 s', result.output)
+    assert '"ttl" is 1 s, but the lock has a TTL of 6 s' in result.output
     starter.edit("ex=6", "ex=round(ttl * 1000)")
     assert "long-ttl" in starter.check("test --budget 2runs", 1, {"ttl": "100ms"}).bugs
 

@@ -71,7 +71,7 @@ TEST(Explain, TheChainLeadsFromTheInjectedPauseToTheLateWrite) {
   EXPECT_EQ(why.causes[1].fault, 1u);
   EXPECT_EQ(why.causes[3].text,
             "A's key expired on n1 at the end of its TTL of 10 s; no watchdog renewed it, and A "
-            "was paused");
+            "had been paused");
   EXPECT_EQ(why.causes[4].text, "B acquired jobs/42 while A was still in its critical section");
   EXPECT_EQ(why.causes[6].text, "stock accepted A's write of value 3, after B's");
   for (std::size_t i = 1; i < why.causes.size(); ++i) {

@@ -296,7 +296,7 @@ std::vector<Failure> failures_of(const TestResult& search) {
 std::string price_text(const TableFix& fix) {
   std::string cells;
   for (const Column column : kColumns) cells += worse_cells_text(fix.worse, column);
-  if (cells.empty()) cells = " No cell of the table gets worse.";
+  if (cells.empty()) cells = " No cell of the table gets worse than it is now.";
   const std::string& price = fix.words.price;
   return price.empty() ? cells.substr(1) : "The price: " + price + "." + cells;
 }
