@@ -19,6 +19,7 @@
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/files/catalogue_files.h"
 #include "scenarios/src/model/json/fields.h"
+#include "scenarios/src/model/read/config_directives.h"
 #include "scenarios/src/model/text/duration.h"
 #include "scenarios/src/replay/lock_sources.h"
 #include "scenarios/src/replay/recorded_runs.h"
@@ -44,6 +45,21 @@ void add_settings(const std::string& name, const Json& value, TextByName& settin
   for (const auto& [key, member] : value.items()) {
     add_settings(name.empty() ? key : name + "." + key, member, settings);
   }
+}
+
+// Returns a stored setting as settings_of() would spell it. A baseline may have a directive's value
+// as its user wrote it, such as "KEA" for "AKE".
+Json normalized(const std::string& name, const Json& value) {
+  static const RE2 of_config(R"(servers\..*\.config\.(.*))");
+  std::string directive;
+  if (!value.is_string() || !RE2::FullMatch(name, of_config, &directive)) return value;
+  const model::DirectiveInfo* const info = model::find_directive(directive);
+  if (info == nullptr) return value;
+
+  model::Directive stored;
+  stored.arguments = {value.get<std::string>()};
+  model::Errors ignored;
+  return model::value_of(*info, stored, ignored).value_or(stored.arguments.front());
 }
 
 TextByName settings_of(const Subject& subject) {
@@ -275,7 +291,7 @@ std::variant<Baseline, model::ParseError> parse_baseline(const std::string& text
     }
     for (const model::Member& one : members_of(fields, "settings")) {
       // The file may have been recorded without a secret's mask.
-      const Json stored{{one.key, Json::parse(to_json(one.value))}};
+      const Json stored{{one.key, normalized(one.key, Json::parse(to_json(one.value)))}};
       add_settings("", Json::parse(report::masked_json(stored.dump())), baseline.settings);
     }
     for (const model::Member& one : members_of(fields, "versions")) {

@@ -49,6 +49,14 @@ def test_worse_cell_may_be_a_correction_only_if_another_version_recorded_the_bas
     assert note not in holdfast("test --row eviction").text
 
 
+def test_directive_that_was_recorded_in_another_spelling_has_not_changed():
+    record(PLAIN | {"servers": {"n1": {"config": {"notify-keyspace-events": "KEA"}}}})
+    edit_baseline(lambda file: file["settings"].update({"servers.n1.config.notify-keyspace-events": "EAK"}))
+    assert "Changed since" not in holdfast("test --row eviction").text
+    edit_baseline(lambda file: file["settings"].update({"servers.n1.config.notify-keyspace-events": "Ex"}))
+    assert "Changed since" in holdfast("test --row eviction").text
+
+
 def test_filter_compares_only_its_own_rows():
     record(FENCED)
     write("mylock.json", with_lock(FENCED, fencing=False))

@@ -34,6 +34,8 @@ struct Attack {
   WitnessPtr (*if_harmless)(FormMeter&, Experiment, const Observation&) = nullptr;
   // Follows a run with harm at the largest size.
   void (*if_harmful)(FormMeter&, Experiment, const Observation&) = nullptr;
+  // Follows the run in which a fault lasts until it is repaired, and may end that fault sooner.
+  void (*ends)(FormMeter&, Experiment, const Observation&) = nullptr;
   // Runs once all experiments have met the same tolerance.
   void (*after_overlap)(FormMeter&, Experiment) = nullptr;
 

@@ -338,6 +338,9 @@ WitnessPtr FormMeter::try_sizes(const Experiment& experiment) {
 // Repeats the run `alone` so that its fault ends at each dangerous instant. The seed is the same,
 // so the runs are too until then.
 void FormMeter::try_ends(Experiment experiment, const Observation& alone) {
+  for (const auto hook : hooks(experiment, &Attack::ends)) {
+    if (!is_settled()) hook(*this, experiment, alone);
+  }
   if (row_.size_is_length && has_size(experiment)) {
     for (const Duration length : alone.ends) {
       const Duration size = length - stage_.lead;  // run() adds that.

@@ -73,32 +73,91 @@ void try_lost_release(FormMeter& meter, Experiment experiment) {
   meter.contest(experiment);
 }
 
-// A lock that waits for a hung master gets its grant with only the rest of the TTL. A rival can use
-// that once the master has resumed, because it would otherwise be delayed as much.
-WitnessPtr try_late_resume(FormMeter& meter, Experiment experiment, const Observation& alone) {
-  if (experiment.repair_after) return nullptr;
-  const Duration ttl = meter.stage().parts.ttl;
-  if (!alone.holds_of_a.empty() && alone.holds_of_a.front().begin < Stage::kStart + ttl) {
-    experiment.repair_after = std::chrono::ceil<Ms>(alone.holds_of_a.front().begin - Stage::kStart);
-    return meter.contest(experiment);
+// While a minority is out, a rival may lack a vote, or be delayed as much as the holder was. So the
+// holder's loss of its majority shows only if those masters return during its job.
+void try_return_during_job(FormMeter& meter, Experiment experiment, const Observation& alone) {
+  const Duration first_expiry = Stage::kStart + meter.stage().parts.ttl;
+  if (!alone.holds_of_a.empty() && alone.holds_of_a.back().end < first_expiry) return;
+  for (const Duration length : alone.ends) {
+    experiment.repair_after = length;
+    if (meter.contest(experiment)) return;
   }
-
-  // The lock has no timeout below its TTL, so bisect for the latest grant that it accepts.
-  // Redlock's usual allowance for drift is a hundredth of the TTL.
-  const Duration resolution = std::max<Duration>(ttl / 100, meter.stage().lead);
-  experiment.waits = false;
-  for (Duration accepted{}, refused = 2 * ttl; refused - accepted > 2 * resolution;) {
-    experiment.repair_after = std::chrono::ceil<Ms>((accepted + refused) / 2);
-    if (meter.run(experiment)->seen.holds_of_a.empty()) {
-      refused = *experiment.repair_after;
-      continue;
-    }
-    if (WitnessPtr harm = meter.contest(experiment)) return harm;
-    accepted = *experiment.repair_after;
-  }
-  return nullptr;
 }
-constexpr Attack kLateResume{.name = "late resume", .if_harmless = try_late_resume};
+constexpr Attack kReturnDuringJob{.name = "return during the job", .ends = try_return_during_job};
+
+// An acquire that needs the reply of a hung master succeeds if that resumes in time, but has only
+// the rest of the TTL. This bisects for the latest such grant.
+void try_late_resume(FormMeter& meter, Experiment experiment, const Observation& alone) {
+  const Stage& stage = meter.stage();
+  const Duration ttl = stage.parts.ttl;
+  if (!alone.holds_of_a.empty() && alone.holds_of_a.front().begin < Stage::kStart + ttl) return;
+
+  experiment.waits = false;
+  const auto is_granted_after = [&](Duration hang) {
+    experiment.repair_after = std::chrono::ceil<Ms>(hang);
+    return !meter.run(experiment)->seen.holds_of_a.empty();
+  };
+  Duration granted = stage.lead, refused = 2 * ttl;
+  if (!is_granted_after(granted)) return;  // A has lost the race.
+
+  // Redlock's usual allowance for drift is a hundredth of the TTL.
+  while (refused - granted > std::max<Duration>(ttl / 100, stage.lead)) {
+    const Duration hang = (granted + refused) / 2;
+    (is_granted_after(hang) ? granted : refused) = hang;
+  }
+  experiment.repair_after = std::chrono::ceil<Ms>(granted);
+  meter.contest(experiment);
+}
+constexpr Attack kLateResume{.name = "late resume", .ends = try_late_resume};
+
+// Returns `failure` on `count` masters: the first ones, or the last.
+PlacedFaults on_minority(const Stage& stage, const Fault& failure, std::size_t count,
+                         bool are_last) {
+  return [&stage, failure, count, are_last](const Placement& at) {
+    const auto& when = at.onset.when;
+    Faults faults =
+        std::holds_alternative<model::Crash>(failure)
+            ? stage.parts.on_masters(model::Crash{.restart_after = at.repair_after}, "", when)
+            : stage.parts.on_masters(failure, "", when, at.repair_after);
+    if (are_last) std::ranges::reverse(faults);
+    faults.resize(count);
+    return faults;
+  };
+}
+
+Variants minority_variants(const Stage& stage, std::size_t count) {
+  Variants variants;
+  for (const Fault& failure :
+       {Fault(model::Crash{}), Fault(plan::rejected_writes()), Fault(model::Pause{})}) {
+    // A crash that ends belongs to the row of restarts.
+    std::vector<const Attack*> attacks;
+    if (!std::holds_alternative<model::Crash>(failure)) attacks = {&kReturnDuringJob};
+
+    // A lock may ask its masters in turn. The first ones then delay its keys and renewals, and the
+    // last ones use up the keys that it has already set.
+    variants.push_back({.for_overlap = kBeforeCalls | kGranted | kAfterRace,
+                        .for_recovery = kBeforeCalls,
+                        .faults = on_minority(stage, failure, count, /*are_last=*/false),
+                        .needs_repair = true,
+                        .attacks = attacks});
+    variants.push_back({.for_overlap = kBeforeAcquire,
+                        .faults = on_minority(stage, failure, count, /*are_last=*/true),
+                        .needs_repair = true,
+                        .attacks = attacks});
+  }
+  variants.back().attacks.push_back(&kLateResume);
+
+  // After a split vote, even a lock that asks all masters at once awaits the hung ones.
+  FaultVariant before_race = variants.back();
+  before_race.for_overlap = kAfterRace;
+  before_race.faults = [hang = before_race.faults](Placement at) {
+    at.onset.when = {.at = Stage::kStart - Ms(1)};
+    return hang(at);
+  };
+  before_race.attacks = {&kLateResume};
+  variants.push_back(std::move(before_race));
+  return variants;
+}
 
 }  // namespace
 
@@ -148,34 +207,8 @@ Forms server_clocks(const Stage& stage) {
 Forms minority_outages(const Stage& stage) {
   Forms forms;
   for (std::size_t count = 1; 2 * count < stage.parts.masters.size(); ++count) {
-    FaultForm form{report::counted(count, "server"), {}, static_cast<int>(count)};
-    for (const Fault& failure :
-         {Fault(model::Crash{}), Fault(model::Pause{}), Fault(plan::rejected_writes())}) {
-      const auto on_masters = [&stage, failure, count](bool are_last) {
-        return [&stage, failure, count, are_last](const Placement& at) {
-          Faults faults =
-              std::holds_alternative<model::Crash>(failure)
-                  ? stage.parts.on_masters(model::Crash{.restart_after = at.repair_after}, "",
-                                           at.onset.when)
-                  : stage.parts.on_masters(failure, "", at.onset.when, at.repair_after);
-          if (are_last) std::ranges::reverse(faults);
-          faults.resize(count);
-          return faults;
-        };
-      };
-      // A lock may ask its masters in turn. The first ones then delay its keys and renewals, and
-      // the last ones use up the keys that it has already set.
-      form.variants.push_back({.for_overlap = kBeforeCalls | kGranted | kAfterRace,
-                               .for_recovery = kBeforeCalls,
-                               .faults = on_masters(false),
-                               .needs_repair = true});
-      form.variants.push_back(
-          {.for_overlap = kBeforeAcquire, .faults = on_masters(true), .needs_repair = true});
-      if (std::holds_alternative<model::Pause>(failure)) {
-        form.variants.back().attacks = {&kLateResume};
-      }
-    }
-    forms.push_back(std::move(form));
+    forms.push_back({report::counted(count, "server"), minority_variants(stage, count),
+                     static_cast<int>(count)});
   }
   return forms;
 }
