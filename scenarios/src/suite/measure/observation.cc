@@ -234,6 +234,9 @@ Observation observe(const Stage& stage, const model::Scenario& scenario, std::ui
 
   const auto promoted = std::ranges::find(record.history.events, Kind::node_promoted, &Event::kind);
   if (promoted != record.history.events.end()) seen.promotion = Duration(promoted->at);
+  if (!record.acquired.empty()) {
+    seen.first_grant = Duration(record.grants[record.acquired.front()].section.begin);
+  }
   if (seen.measured.two_holders) {
     const check::Finding& overlap = result[check::Check::mutual_exclusion].findings.front();
     seen.before_overlap = Duration(overlap.second.begin - overlap.first.begin);

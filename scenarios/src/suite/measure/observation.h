@@ -31,6 +31,7 @@ struct Observation {
   std::optional<Duration> promotion = {};  // When the first replica was promoted.
   bool has_ordered_tokens = true;          // The property token-order was not violated.
   std::vector<CriticalSection> holds_of_a = {};
+  std::optional<Duration> first_grant = {};  // To any client.
 
   // If there were two holders: for how long the first had been alone, and for how long it stayed.
   Duration before_overlap{}, after_overlap{};

@@ -90,15 +90,14 @@ constexpr Attack kReturnDuringJob{.name = "return during the job", .ends = try_r
 void try_late_resume(FormMeter& meter, Experiment experiment, const Observation& alone) {
   const Stage& stage = meter.stage();
   const Duration ttl = stage.parts.ttl;
-  if (!alone.holds_of_a.empty() && alone.holds_of_a.front().begin < Stage::kStart + ttl) return;
+  if (alone.first_grant && *alone.first_grant < Stage::kStart + ttl) return;
 
   experiment.waits = false;
   const auto is_granted_after = [&](Duration hang) {
     experiment.repair_after = std::chrono::ceil<Ms>(hang);
-    return !meter.run(experiment)->seen.holds_of_a.empty();
+    return meter.run(experiment)->seen.first_grant.has_value();
   };
   Duration granted = stage.lead, refused = 2 * ttl;
-  if (!is_granted_after(granted)) return;  // A has lost the race.
 
   // Redlock's usual allowance for drift is a hundredth of the TTL.
   while (refused - granted > std::max<Duration>(ttl / 100, stage.lead)) {
