@@ -109,7 +109,9 @@ def test_small_cluster_fails_over(masters):
 @pytest.mark.live
 def test_recipes_agree_in_both_worlds():
     os.environ["HOLDFAST_PYTHON"] = ""
-    assert len(holdfast("run --world both", RECIPES / "failovers").scenarios) == 6
+    for name, options in [("managed-cluster", ""), ("managed-endpoint", ""),
+                          ("kubernetes-sentinel", "--set servers.mymaster.version=null")]:  # So that any Redis will do.
+        assert len(holdfast(f"run --world both {options}", RECIPES / f"failovers/{name}-failover.json").scenarios) == 2
 
 
 @pytest.mark.drivers
