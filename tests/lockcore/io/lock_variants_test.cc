@@ -140,6 +140,7 @@ TEST_F(MultiKeyLock, ValidityIsTheMinimumOverAllKeys) {
     LockOptions options = relaxed_options();
     options.ttl = 6s;
     options.request_timeout = 1s;
+    options.wait = 20s;
     Lock all = Lock::all_of(client, {"a", "b"}, options);
     all.lock();
     query(redis, {"ACL", "SETUSER", "default", "resetkeys", std::string("~") + renewed});

@@ -24,15 +24,19 @@
 
 namespace holdfast::test {
 
+// Returns a port that stays reserved until this process ends. Otherwise a test that runs at the
+// same time could get it too, and both would use one server. The socket does not listen, so the
+// port refuses connections until a server with SO_REUSEADDR, such as Redis, takes it.
 inline std::uint16_t free_port() {
   const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int on = 1;
+  setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   socklen_t length = sizeof address;
   bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address);
   getsockname(fd, reinterpret_cast<sockaddr*>(&address), &length);
-  close(fd);
   return ntohs(address.sin_port);
 }
 
