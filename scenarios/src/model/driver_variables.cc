@@ -47,7 +47,7 @@ void check_driver_variables(const Scenario& scenario, const DriverSpec& driver,
       errors.add(origin, R"(a driver cannot get "{}"; use letters, digits and "_", and no "{}")",
                  variable, "HOLDFAST_");
     }
-    with_addresses(text, [&, &variable = variable](const std::string& name) {
+    with_addresses(text, [&](const std::string& name) {
       if (std::ranges::count(names, name) == 0) {
         errors.add(origin, R"({} names "{}", for which clients have no address; use one of: {})",
                    variable, name, fmt::to_string(fmt::join(names, ", ")));
