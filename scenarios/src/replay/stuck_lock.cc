@@ -18,6 +18,8 @@
 namespace holdfast::replay {
 namespace {
 
+using Row = report::Transcript::Row;
+
 class StuckLock {
  public:
   explicit StuckLock(report::ViolationRun& run)
@@ -48,7 +50,6 @@ class StuckLock {
 
  private:
   using Nanos = history::Nanos;
-  using Row = report::Transcript::Row;
 
   // Returns the waiter's latest acquire at the time of the harm, which may lie between two tries.
   const report::Grant& call_at_harm() const {
@@ -245,7 +246,6 @@ void show_stuck_lock(const model::Scenario& scenario, report::ViolationRun& run)
 }
 
 void show_failed_comparison(const model::Scenario& scenario, report::ViolationRun& run) {
-  using Row = report::Transcript::Row;
   const report::Record record(run.history);
   std::vector<Row>& rows = run.explanation.transcript.rows;
   const auto row = std::ranges::find_if(rows, [&](const Row& one) {
