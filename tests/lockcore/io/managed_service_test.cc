@@ -318,12 +318,21 @@ TEST(Twemproxy, AllOfExcludesOthersFromKeysOnEveryServer) {
 
 // Envoy answers INFO with an error, so a new client cannot tell it from this server.
 TEST(Acl, AllOfTakesKeysOneByOneIfInfoIsDenied) {
-  const LiveServer redis;
+  LiveServer redis;
   query(redis, {"ACL", "SETUSER", "default", "-info"});
   LockOptions options = relaxed_options();
   options.fencing = true;
   options.fencing_clock = false;  // The tokens then count the grants.
-  Client client({.nodes = {redis.address()}});
+
+  // The client must not learn of the ACL before its first acquire has begun.
+  struct ThawAtAcquire final : Observer {
+    explicit ThawAtAcquire(LiveServer& frozen) : server(frozen) { server.freeze(); }
+    void on_event(const LockEvent& event) override {
+      if (event.kind == LockEvent::Kind::acquire_called) server.thaw();
+    }
+    LiveServer& server;
+  } observer(redis);
+  Client client({.nodes = {redis.address()}, .observer = &observer});
   Lock both = Lock::all_of(client, {"a", "b"}, options);
   ASSERT_TRUE(both.try_lock());
   EXPECT_EQ(both.fencing_token("b"), 2)

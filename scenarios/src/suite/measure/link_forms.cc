@@ -45,6 +45,14 @@ void add_reply_within_timeout(const FormMeter& meter, const Experiment& experime
 constexpr Attack kReplyWithinTimeout{.name = "reply within the timeout",
                                      .overlap_sizes = add_reply_within_timeout};
 
+// A reply that just misses the timeout makes the client clean up, and then arrives during its next
+// attempt. With a longer delay, that attempt would fail too.
+void add_reply_after_timeout(const FormMeter& meter, const Experiment&, Sizes& sizes) {
+  sizes.push_back(rounded_down(meter.stage().timeout.value() * 3 / 2));
+}
+constexpr Attack kReplyAfterTimeout{.name = "reply just after the timeout",
+                                    .overlap_sizes = add_reply_after_timeout};
+
 // A holder that stops on a loss never sends its write. With a shorter job, it sends that just
 // before the loss, and then cannot call it back.
 WitnessPtr try_last_moment_write(FormMeter& meter, Experiment experiment,
@@ -225,11 +233,13 @@ Forms network_delays(const Stage& stage) {
   if (stage.timeout) {
     to_redis.push_back({.target = Target::holder,
                         .for_overlap = kInAcquire,
-                        .faults = [&stage, late_replies](const Placement& at) {
-                          Faults faults = late_replies(at);
-                          for (auto& one : faults) one.duration = *stage.timeout + stage.lead;
-                          return faults;
-                        }});
+                        .faults =
+                            [&stage, late_replies](const Placement& at) {
+                              Faults faults = late_replies(at);
+                              for (auto& one : faults) one.duration = *stage.timeout + stage.lead;
+                              return faults;
+                            },
+                        .attacks = {&kReplyAfterTimeout}});
   }
   Forms forms{{"slow link to Redis", to_redis}};
   if (stage.parts.resource == nullptr) return with({&kLateGrant, &kReplyWithinTimeout}, forms);
