@@ -53,7 +53,7 @@ def test_remedies_of_incidents_agree_with_the_tested_fixes():
         assert outcomes[useless] not in ("prevents it", "protects the data")
     assert '"power cut" violates' in results["aof-everysec"]["verdict"]
     for page in [*Path().glob("reports-out/*.html"), Path("reports-out/report.md")]:
-        assert str(INCIDENTS) not in page.read_text()
+        assert str(INCIDENTS) not in page.read_text().replace(f"holdfast run {INCIDENTS}", "")  # A command needs its path.
 
 
 @pytest.mark.long

@@ -143,7 +143,7 @@ def test_fix_for_a_strict_test_is_judged_strictly():
 @pytest.mark.parametrize("lock, setting", [({"ttl": "2s"}, "lock.fencing=true"), (PLAIN["lock"], "protection=version")])
 def test_fixes_for_design_limits_apply_to_the_users_file(lock, setting):
     write("mylock.json", {"servers": {"A": {}}, "lock": lock, "work": "500ms"})  # The test renames that server.
-    commands = set(re.findall("holdfast test mylock.json --set .*", holdfast("test --explain").output))
+    commands = set(re.findall("holdfast test mylock.json .*--set .*", holdfast("test --explain").output))
     for wanted in setting, "servers.A.persistence=aof_always":
         paste(next(command for command in sorted(commands) if wanted in command))
 
