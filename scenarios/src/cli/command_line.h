@@ -36,7 +36,8 @@ bool is_in_ci();
 // reader of a CI log runs them on another machine.
 extern std::string program_name;
 
-// Returns `path` as an argument of such a command. In CI, a path in the checkout becomes relative.
+// Returns `path` as an argument of such a command. A scenario of the catalogue gets its name, which
+// also works on another machine. In CI, a path in the checkout becomes relative.
 std::string path_word(const std::string& path);
 
 // Returns the option with which such a command leaves the report in the folder `out` whole.

@@ -65,11 +65,19 @@ std::string catalogue_folder() {
 
 // Returns the catalogue scenario called `name`, or all scenarios of the topic `name`.
 std::vector<std::string> catalogue_matches(const std::string& name) {
-  auto files = model::catalogue_files(catalogue_folder());
+  static const std::vector<std::string> all = model::catalogue_files(catalogue_folder());
+  auto files = all;
   std::erase_if(files, [&](const fs::path& file) {
     return file.stem() != name && file.parent_path().filename() != name;
   });
   return files;
+}
+
+// Returns true if the bare name of `file` selects that file of the catalogue, and no other.
+bool is_found_by_name(const fs::path& file) {
+  std::error_code error;
+  return file.string().starts_with(catalogue_folder()) && !fs::exists(file.stem(), error) &&
+         !error && catalogue_matches(file.stem()) == Arguments{file};
 }
 
 // Rejects files that link out of `folder`. A stranger's folder could otherwise link to the user's
@@ -262,6 +270,8 @@ Arguments lock_files_in(const std::string& folder) {
 }  // namespace
 
 std::string path_word(const std::string& path) {
+  if (is_found_by_name(path)) return model::shell_word(model::stem(path));
+
   const bool is_of_runner =
       is_in_ci() && path.starts_with('/') && model::is_below(path, model::checkout_root());
   return model::shell_word(as_argument(

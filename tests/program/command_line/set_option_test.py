@@ -14,4 +14,4 @@ def test_value_reaches_live_clients():
 def test_value_is_part_of_the_replay_command():
     # The scenario's live_scale would make this TTL too short, which must not stop a simulation.
     (scenario,) = holdfast("run gc-pause --seeds 1 --set lock.ttl=9s", status=(0, 1)).scenarios
-    assert "gc-pause.json --set lock.ttl=9s --out reports-out/replay --seed 1" in scenario["violations"][0]["replay"]
+    assert "gc-pause --set lock.ttl=9s --out reports-out/replay --seed 1" in scenario["violations"][0]["replay"]

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from harness.files import copy_scenario, write_lock
-from harness.program import holdfast, read, write
+from harness.program import ROOT, holdfast, read, write
 from harness.tables import PLAIN
 
 
@@ -62,3 +62,16 @@ def test_command_finds_a_scenario_outside_the_working_directory():
     os.chdir("here")
     holdfast("run --seeds 1", file)
     assert any("VIOLATED" in one for one in paste_all(""))
+
+
+def test_command_names_a_catalogue_scenario_unless_a_file_has_that_name():
+    def replayed(argument):
+        (scenario,) = holdfast("run --seeds 1", argument).scenarios
+        return scenario["violations"][0]["replay"].split()[2]
+
+    file = ROOT / "scenarios/catalogue/pauses/gc-pause.json"
+    assert replayed("gc-pause") == replayed(file) == "gc-pause"
+    copy_scenario("gc-pause", "gc-pause.json")
+    assert replayed("gc-pause.json") == "gc-pause.json"
+    copy_scenario("bare-del", "gc-pause")
+    assert replayed(file) == str(file)
