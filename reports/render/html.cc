@@ -48,9 +48,10 @@ Html fix_items(const std::vector<TestedFix>& fixes) {
   Html out;
   for (const TestedFix& fix : by_usefulness(fixes)) {
     const char* tone = kTones[static_cast<std::size_t>(fix.outcome)];
-    out += html("<li>{}<p><b>{}</b> <code>{}</code> <span>{}</span>{}</p></li>\n",
-                html_badge(tone, name(fix.outcome)), fix.name, fix.change, prose(fix.detail),
-                fix.command.empty() ? Html() : html("<br><code>{}</code>", fix.command));
+    out +=
+        html("<li>{}<p><b>{}</b> <code>{}</code> <span>{}</span></p>{}</li>\n",
+             html_badge(tone, name(fix.outcome)), fix.name, fix.change, prose(fix.detail),
+             fix.command.empty() ? Html() : html("<pre class=\"command\">{}</pre>", fix.command));
   }
   return out;
 }
