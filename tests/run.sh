@@ -51,7 +51,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX|PART]
                 container     the container image, built and run by Buildah (needs root or sudo)
   --systems     slurm         sharded commands on a private Slurm cluster (needs root or sudo)
                 arm64         the simulation runtime and one library per language on emulated arm64 (needs Go)
-                readme        the README's two commands in clean Debian 12 and 13 roots (needs root or sudo)
+                readme        the README's commands on a clone, in clean Debian 12 and 13 roots (needs root or sudo)
   --analyzer                  clang's static analyzer
   --release                   the parts that guard a release, with a table of their results
   --all                       all of the above

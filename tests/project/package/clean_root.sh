@@ -5,7 +5,7 @@
 #   package FILE.deb  an ordinary user runs the installed package, without the sources
 #   archive FILE      the same for a file of archive.sh, with only Python or Node.js
 #   apt               the scripts choose between packages, and wait for apt's locks
-#   readme            the README's quick start, in a root that has only git
+#   readme            the README's commands in a clone, in a root that has only git; then the installed program
 #   container         the container image, with the root as its base
 #
 # The base system is cached in $HOLDFAST_ROOT_CACHE (default: build/clean-root).
@@ -89,10 +89,14 @@ elif [ "$check" = apt ]; then
   in_root 'rm -r /var/lib/apt/lists/*; bash /tmp/apt_test.sh /tmp/packages.sh'
 else
   quietly in_root "$install git; rm -r /var/lib/apt/lists/*"
-  mkdir "$root/root/holdfast"
+  mkdir "$root/root/origin"
   git -c safe.directory="$project" -C "$project" ls-files -z --cached --others --exclude-standard |
-    tar -C "$project" --null --ignore-failed-read -T - -c | tar -C "$root/root/holdfast" --no-same-owner -x
-  commands=$(awk '/^```sh$/ { on = 1; next } on && /^```$/ { exit } on' "$project/README.md")
+    tar -C "$project" --null --ignore-failed-read -T - -c | tar -C "$root/root/origin" --no-same-owner -x
+  quietly in_root 'cd /root/origin; git init; git add .; git -c user.name=test -c user.email= commit -m Snapshot
+    git clone file:///root/origin /root/holdfast'
+  commands=$(awk '/^```$/ { on = 0 } on; /^```sh$/ { on = 1 }' "$project/README.md")
   in_root "cd /root/holdfast; set -x; ${commands:?README.md has no sh block}"
+  cp "$here/installed_test.sh" "$root/tmp"
+  in_root 'rm -r /root/origin /root/holdfast; bash /tmp/installed_test.sh /root/.local'
 fi
 echo "passed in a clean Debian $release root: $check${file:+ ${file##*/}}"
