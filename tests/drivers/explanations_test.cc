@@ -40,7 +40,7 @@ TEST(LibraryCommands, ExplanationNamesTheCallAndTheCommand) {
 
   EXPECT_EQ(command_of("gives-up-early", progress).id, "");
   EXPECT_EQ(command_of("renewal-recreates-key", loss_notification).id, "background script");
-  EXPECT_EQ(command_of("cancelled-watchdog", zombie_renewal).id, "unknown script");
+  EXPECT_EQ(command_of("cancelled-watchdog", zombie_renewal).id, "background script");
 }
 
 TEST(DriverHistory, EndsWithTheRunWhileRepliesAreBeingDropped) {
