@@ -53,8 +53,9 @@ std::optional<Nanos> sum_of_units(std::string_view text) {
 std::optional<Nanos> timedelta(std::string_view text) {
   static const RE2 form(R"((?:(\d+) days?, )?(\d+):([0-5]\d):([0-5]\d(?:\.\d+)?))");
   std::string days, hours, minutes, seconds;
-  if (!RE2::FullMatch({text.data(), text.size()}, form, &days, &hours, &minutes, &seconds))
+  if (!RE2::FullMatch({text.data(), text.size()}, form, &days, &hours, &minutes, &seconds)) {
     return std::nullopt;
+  }
   return sum_of_units('0' + days + 'd' + hours + 'h' + minutes + 'm' + seconds + 's');
 }
 
