@@ -171,7 +171,8 @@ void check_resolved(const std::vector<Directive>& directives, Errors& errors) {
 }
 
 std::vector<Directive> directives_of_block(const Value& block, Errors& errors) {
-  // A text of several lines begins below its | sign.
+  // Blank lines in front give each directive its line number in the YAML file. A text of several
+  // lines begins on the line below YAML's | sign.
   const int lines_above = block.origin.line - (block.text.find('\n') == std::string::npos ? 1 : 0);
   const std::string text = std::string(static_cast<std::size_t>(lines_above), '\n') + block.text;
   std::vector<Directive> all = read_directives(text, block.origin.file, errors);

@@ -196,7 +196,8 @@ class Failovers {
     return distinct;
   }
 
-  // Returns groups of each size that leaves some replica out. Each distinct replica leads one.
+  // Returns groups of replicas, from one replica up to all but one. For each size, there is one
+  // group that begins with each of distinct_replicas().
   std::vector<Hosts> some_replicas() const {
     std::vector<Hosts> groups;
     for (const std::string& first : distinct_replicas()) {
