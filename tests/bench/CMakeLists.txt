@@ -23,6 +23,8 @@ add_executable(holdfast_lock_bench ${lock_bench_sources})
 target_link_libraries(holdfast_lock_bench PRIVATE holdfast_warnings holdfast_hiredis holdfast_live Hiredis::Hiredis)
 target_include_directories(holdfast_lock_bench PRIVATE ${PROJECT_SOURCE_DIR})
 target_compile_definitions(holdfast_lock_bench PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+# The program looks for the preload shims in its parent directory.
+set_target_properties(holdfast_lock_bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 add_executable(holdfast_contention_worker contention/worker.cc)
 target_link_libraries(holdfast_contention_worker PRIVATE holdfast_warnings holdfast_hiredis)

@@ -31,7 +31,7 @@ for part in "${parts[@]}"; do
       ;;
     locks)
       quietly cmake --build build/release --target holdfast_lock_bench
-      build/release/tests/bench/holdfast_lock_bench || status=1
+      build/release/tests/holdfast_lock_bench || status=1
       ;;
     contention)
       install_missing python3-pip

@@ -1,7 +1,7 @@
 // Compares the lock library with raw hiredis, redis-benchmark and other lock libraries, using local
 // servers. Each result is a ratio of two measurements from the same run.
 //
-//   build/release/tests/bench/holdfast_lock_bench [PART...]
+//   build/release/tests/holdfast_lock_bench [PART...]
 //
 // See kParts for the names. Exits with 1 if a goal was missed, or 2 for an unknown part.
 #include <cstdio>
