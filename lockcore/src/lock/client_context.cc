@@ -6,7 +6,7 @@
 
 namespace holdfast {
 
-// A survey that is under way keeps its Sentinels alive for longer.
+// A pending query to the Sentinels can outlive this object, and must not call its warn().
 ClientContext::~ClientContext() {
   for (std::size_t node = 0; node < endpoints_.size(); ++node) {
     if (const auto group = sentinels(node)) group->stop_warning();

@@ -55,7 +55,7 @@ std::vector<SentinelPeer> read_peers(const Reply& list, const Endpoint& origin);
 // Reads the reply to SENTINEL REPLICAS.
 bool are_all_replicas_down(const Reply& list);
 
-// The reports of one survey, one for each Sentinel.
+// The reports of one survey, which is a round of questions to all Sentinels. Each gives one report.
 class SentinelReports {
  public:
   // `listed` is the number of Sentinels in the client's configuration.

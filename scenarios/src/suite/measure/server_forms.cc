@@ -175,7 +175,8 @@ void try_lost_counter(FormMeter& meter, Experiment experiment) {
   }
   experiment.idle = stage.lead + experiment.variant->promotes_after;
   if (meter.run(experiment)->seen.has_ordered_tokens) {
-    // Attempts that fail while the servers recover may have raised the counter again.
+    // The fencing tokens kept rising, perhaps only because failed acquires during the recovery
+    // raised the fencing counter again. Repeat the run, and let the client idle for longer.
     experiment.idle += plan::kResync;
     if (experiment.earlier_jobs == 1 || meter.run(experiment)->seen.has_ordered_tokens) return;
   }
