@@ -65,6 +65,24 @@ def test_correct_lock_passes_with_a_rival_and_with_a_job_that_throws(language, c
     assert_passes(run(language, code, scenario=THROWS))
 
 
+@pytest.mark.parametrize("manager", ["waiting", "Guard"])
+def test_run_does_no_work_for_each_module_of_the_project(manager):
+    spy = """import sys, types
+class Spy(types.ModuleType):
+    def __getattribute__(self, name):
+        if is_running: print("a module was inspected")
+        return super().__getattribute__(name)
+is_running = False
+sys.modules["spy"] = Spy("spy")
+def hold(key):
+    global is_running
+    is_running = True
+    print("hold was called")
+"""
+    result = run("py", f"{spy}    return {manager}(key)")
+    assert "hold was called" in result.output and "a module was inspected" not in result.output
+
+
 def test_manager_that_gives_false_is_exited():
     assert run("py", "hold = trying").output.count("B: left the block") > 1
 
@@ -111,6 +129,9 @@ def test_cancelled_job_no_longer_holds_the_lock():
 @pytest.mark.parametrize("language, code, error", [
     ("py", "def hold(key): return trying(key, lambda reply: reply)", r"gave None, which does not say .* write hold\(key, job\)"),
     long_py("def hold(key): return trying(key, lambda reply: (reply, 1))", "does not say whether it has the lock"),
+    long_py("class hold(Guard):\n def __enter__(self): return self.lock.acquire(blocking=False) or None", "gave None"),
+    long_py("class hold(Guard):\n __enter__ = lambda self: self.lock.acquire(blocking=False) or None", "gave None"),
+    long_py("exec('class hold(Guard):\\n def __enter__(self): self.lock.acquire()')", "gave None"),  # It has no source.
     long_py("def hold(key): return True", "must return a context manager, not True"),
     long_py("def hold(): pass", r"takes \(key\) or \(key, job\)"),
     long_py("def hold(key, job): return with_timeout(key, job)", "write async def"),

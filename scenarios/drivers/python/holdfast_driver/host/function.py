@@ -8,8 +8,10 @@ import contextlib
 import contextvars
 import functools
 import inspect
+import linecache
 import sys
 import threading
+from types import CodeType
 from typing import Any, AsyncIterator, Awaitable, Callable, Iterator, Optional, Union
 
 from .. import Description, DriverError, Lease, Request
@@ -114,18 +116,29 @@ def _is_acquired(value: object, manager: object, method: str) -> bool:
 def _has_values(manager: object, method: str) -> bool:
     """Returns whether the manager's source can give a value to `as`, or cannot be read."""
     generator = getattr(manager, "gen", None)  # Of contextlib's decorators.
-    code = getattr(generator, "gi_code", None) or getattr(generator, "ag_code", None)
-    if code:
-        return _has_operand(code, (ast.Yield, ast.YieldFrom))
-    return _has_operand(getattr(type(manager), method), (ast.Return,))
+    frame = getattr(generator, "gi_frame", None) or getattr(generator, "ag_frame", None)
+    if frame:
+        linecache.lazycache(frame.f_code.co_filename, frame.f_globals)  # For a module in a ZIP file.
+        return _has_operand(frame.f_code, (ast.Yield, ast.YieldFrom))
+
+    function = inspect.unwrap(getattr(type(manager), method))
+    if not inspect.isfunction(function):
+        return True
+    linecache.lazycache(function.__code__.co_filename, function.__globals__)
+    return _has_operand(function.__code__, (ast.Return,))
 
 
 @functools.cache
-def _has_operand(function: Any, kinds: Any) -> bool:
+def _has_operand(code: CodeType, kinds: Any) -> bool:
+    """Returns whether a node of these kinds has an operand in the code, or its source is unknown."""
+    # inspect.getsource() would resolve the path of every loaded module, and do so in every run.
+    lines = linecache.getlines(code.co_filename)[code.co_firstlineno - 1:]
+    if not lines or code.co_name == "<lambda>":
+        return True
+    source = "".join(inspect.getblock(lines))
     try:
-        source = inspect.getsource(function)
         tree = ast.parse(f"if True:\n{source}" if source[0].isspace() else source)
-    except (OSError, SyntaxError, TypeError):
+    except SyntaxError:
         return True
     return any(getattr(node, "value") for node in ast.walk(tree) if isinstance(node, kinds))
 
