@@ -26,6 +26,14 @@ def test_live_run_needs_no_further_settings():
 
 
 @pytest.mark.live
+def test_correct_lock_keeps_its_key_although_the_servers_timestamps_say_nothing():
+    result = run_scenario({"servers": ONE_SERVER, "lock": {"protocol": "set-nx-px", "ttl": "2s"}, "expect": {"key-lost": "holds"},
+                           "clients": {"A": [{"repeat": 20, "steps": works("10ms")}], "B": works("10ms", "50ms")},
+                           "faults": [{"clock": "n1", "freeze": True, "at": "0s"}]}, "--world=live")
+    assert {one["check"]: one["held"] for one in result.scenarios[0]["checks"]}["key-lost"] == 1
+
+
+@pytest.mark.live
 def test_only_the_simulated_page_names_a_seed_to_replay():
     holdfast("run gc-pause fast-server-clock --world both --seeds 2")  # The second has drift without a fault.
     assert "--seed " in read("reports-out/gc-pause-sim-seed-1.html")

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "scenarios/src/worlds/live/backends/redis/clock_reading.h"
 #include "tests/scenarios/worlds/live/one_redis.h"
 
 namespace holdfast::live {
@@ -13,6 +14,7 @@ using history::Kind;
 using namespace std::chrono_literals;
 
 constexpr Duration kServerWallMinusHost = 1'700'000'000s;
+constexpr std::int64_t kFrozen = -1'000'000;
 
 class KeyTrackerTest : public testing::Test {
  protected:
@@ -35,6 +37,25 @@ class KeyTrackerTest : public testing::Test {
                                                           : "host:1";
     line.arguments = std::move(arguments);
     lines_.push_back(std::move(line));
+  }
+
+  // Lets A send a command that the proxy forwards 50 us before it runs. The server's clock stamps
+  // its line, which arrives `lag` later.
+  void request(Duration at, const std::vector<std::string>& arguments, Duration lag) {
+    see("a", at, arguments);
+    lines_.back().arrived = Instant(at + lag);
+    lines_.back().server_time =
+        std::chrono::floor<std::chrono::microseconds>(times_.wall(Instant(at)));
+    std::string bytes = "*" + std::to_string(arguments.size()) + "\r\n";
+    for (const auto& word : arguments) {
+      bytes += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+    }
+    const Instant forwarded(at - 50us);
+    connections_[{1, Instant()}].requests.push_back({forwarded, forwarded, bytes});
+  }
+
+  void set_clock(Duration at, Duration ahead, std::int64_t ppm = 0) {
+    times_.record_change({Instant(at), WallInstant(kServerWallMinusHost + at + ahead), ppm});
   }
 
   // Adds keyspace notifications to the last line.
@@ -140,6 +161,7 @@ TEST_F(KeyTrackerTest, FollowsConditionalCommands) {
 TEST_F(KeyTrackerTest, SnapshotOfRealServerIsOrderedAmongCommands) {
   const test::Servers servers;
   const auto server = servers.start("n1");
+  times_ = ClockTimeline(read_host_clock().wall_minus_host);
   server->call({"CONFIG", "SET", "notify-keyspace-events", "KA"});
   server->call({"SELECT", "3"});
   server->call({"HSET", "lock", "ta", "1"});
@@ -221,18 +243,18 @@ TEST_F(KeyTrackerTest, IgnoresNonLockKeys) {
 
 TEST_F(KeyTrackerTest, ForwardClockJumpExpiresKey) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "5000"});
-  times_.record_change(Instant(2s), 10s, 0);
+  set_clock(2s, 10s);
   EXPECT_EQ(events_until(3s).back(), "expired  ta @2000");
 }
 
-// The recorded time of a clock jump is approximate, so commands can fall on either side of it.
+// Valkey sees a clock jump a little late, so commands can fall on either side of it.
 TEST_F(KeyTrackerTest, ExpiryIsDecidedByMonitorTimestamps) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "5000"});
   see("b", 2010ms, {"SET", "lock", "tb", "NX", "PX", "5000"});  // Before the jump.
   see("b", 2030ms, {"SET", "lock", "tb", "NX", "PX", "5000"}, 10s);
   for (const Duration noted : {2000ms, 2020ms, 2040ms}) {
     times_ = ClockTimeline(kServerWallMinusHost);
-    times_.record_change(Instant(noted), 10s, 0);
+    set_clock(noted, 10s);
     history_.events.clear();
     const Words words = events_until(2100ms);
     ASSERT_EQ(words.size(), 6U);
@@ -240,6 +262,61 @@ TEST_F(KeyTrackerTest, ExpiryIsDecidedByMonitorTimestamps) {
     EXPECT_TRUE(words[3].starts_with("expired  ta @20")) << words[3];
     EXPECT_EQ(words[4], "set B tb @2030");
   }
+}
+
+// A write that seemed to run after its reply would make a correct acquire look like one without a
+// key.
+TEST_F(KeyTrackerTest, LateMonitorLineNeverMovesAWritePastItsReply) {
+  for (const Duration jump : {-1000ms, -3ms, 0ms, 3ms, 1000ms}) {
+    for (const std::int64_t ppm : {kFrozen, kFrozen / 4, std::int64_t{0}, -kFrozen / 4}) {
+      for (const Duration runs_at : {1999ms, 2000ms, 2001ms, 2500ms}) {
+        for (const Duration lag : {0ms, 5ms, 2000ms}) {
+          times_ = ClockTimeline(kServerWallMinusHost);
+          set_clock(2s, jump, ppm);
+          lines_.clear();
+          request(runs_at, {"SET", "lock", "ta"}, lag);
+          events_until(9s);
+          const history::Event& write = history_.events.front();
+          SCOPED_TRACE(testing::Message() << jump.count() << " ns, " << ppm << " ppm, at "
+                                          << runs_at.count() << ", lag " << lag.count());
+          EXPECT_EQ(write.kind, Kind::key_set);
+          EXPECT_GE(write.at, (runs_at - 50us).count());
+          EXPECT_LE(write.at, runs_at.count());
+          connections_[{1, Instant()}].requests.clear();
+        }
+      }
+    }
+  }
+  EXPECT_TRUE(history_.setup.evidence.server_keys);
+}
+
+TEST_F(KeyTrackerTest, WritesKeepTheOrderOfMonitorOnAFrozenClock) {
+  set_clock(1s, 0s, kFrozen);
+  request(2s, {"SET", "lock", "ta"}, 10ms);
+  request(2001ms, {"SET", "lock", "tb"}, 10ms);
+  std::swap(lines_[0].arguments, lines_[1].arguments);
+  const Words words = events_until(3s);
+  EXPECT_EQ(words.at(0), "set A tb @2000");
+  EXPECT_EQ(words.at(2), "set A ta @2000");
+}
+
+TEST_F(KeyTrackerTest, WriteWithoutRequestOnAFrozenClockIsAGap) {
+  set_clock(1s, 0s, kFrozen);
+  see("a", 2s, {"SET", "lock", "ta"}, -1s);
+  events_until(3s);
+  EXPECT_FALSE(history_.setup.evidence.server_keys);
+}
+
+TEST_F(KeyTrackerTest, WriteBeforeTheLineOfAnUntimedChangeIsAGap) {
+  set_clock(1s, 0s, kFrozen);
+  see("operator", 2s, {"SET", "lock", "x"}, -1s);
+  request(2001ms, {"SET", "lock", "ta"}, 10ms);
+  events_until(3s);
+  EXPECT_TRUE(history_.setup.evidence.server_keys);
+
+  lines_[0].arrived += 5ms;
+  events_until(3s);
+  EXPECT_FALSE(history_.setup.evidence.server_keys);
 }
 
 TEST_F(KeyTrackerTest, KeyMissingAfterRestartIsDropped) {

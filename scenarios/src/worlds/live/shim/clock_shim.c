@@ -50,29 +50,32 @@ static const struct holdfast_clock_page* clock_page(void) {
   return page;
 }
 
-/* Reads the page, and repeats if the runner updated it meanwhile (a seqlock). */
-static struct holdfast_clock_numbers read_numbers(const struct holdfast_clock_page* page) {
+static int64_t real_ns(clockid_t clock) {
+  struct timespec now = {0, 0};
+  syscall(SYS_clock_gettime, clock, &now);
+  return now.tv_sec * kSecond + now.tv_nsec;
+}
+
+/* Returns the skewed wall time, or the real one if there is no shared page. Reads the page and the
+ * host's clock again if the runner updated the page meanwhile (a seqlock). */
+static int64_t wall_ns(void) {
+  const struct holdfast_clock_page* page = clock_page();
+  if (page == NULL) return real_ns(CLOCK_REALTIME);
+
   struct holdfast_clock_numbers numbers;
+  int64_t host_ns;
   uint32_t before;
   uint32_t after;
   do {
     before = __atomic_load_n(&page->sequence, __ATOMIC_ACQUIRE);
     numbers.wall_ns = __atomic_load_n(&page->reference_wall_ns, __ATOMIC_RELAXED);
-    numbers.monotonic_ns = __atomic_load_n(&page->reference_monotonic_ns, __ATOMIC_RELAXED);
+    numbers.host_ns = __atomic_load_n(&page->reference_host_ns, __ATOMIC_RELAXED);
     numbers.rate_ppm = __atomic_load_n(&page->rate_ppm, __ATOMIC_RELAXED);
+    host_ns = real_ns(CLOCK_BOOTTIME);
     __atomic_thread_fence(__ATOMIC_ACQUIRE);
     after = __atomic_load_n(&page->sequence, __ATOMIC_RELAXED);
   } while (before != after || before % 2 != 0);
-  return numbers;
-}
-
-/* Returns the skewed wall time, or the real one if there is no shared page. */
-static int64_t wall_ns(void) {
-  struct timespec now = {0, 0};
-  const struct holdfast_clock_page* page = clock_page();
-  syscall(SYS_clock_gettime, page == NULL ? CLOCK_REALTIME : CLOCK_MONOTONIC, &now);
-  const int64_t read = now.tv_sec * kSecond + now.tv_nsec;
-  return page == NULL ? read : holdfast_wall_time(read_numbers(page), read);
+  return holdfast_wall_time(numbers, host_ns);
 }
 
 int clock_gettime(clockid_t clock, struct timespec* result) {

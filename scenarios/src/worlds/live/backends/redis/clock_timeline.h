@@ -10,23 +10,32 @@
 
 namespace holdfast::live {
 
+// At host time `from`, a clock reads `wall`. From then on, it drifts by `ppm`.
+struct ClockSetting {
+  Instant from;
+  WallInstant wall;
+  std::int64_t ppm = 0;
+};
+
+struct TimeRange {
+  Instant earliest, latest;  // Both belong to the range.
+
+  bool operator==(const TimeRange&) const = default;
+};
+
 class ClockTimeline {
  public:
   // `wall_minus_host` is the unskewed wall clock minus the host's CLOCK_BOOTTIME.
-  explicit ClockTimeline(Duration wall_minus_host) : wall_minus_host_(wall_minus_host) {
-    segments_.push_back({Instant(), Duration::zero(), 0});
-  }
+  explicit ClockTimeline(Duration wall_minus_host)
+      : settings_{{Instant(), WallInstant(wall_minus_host)}} {}
 
-  // Records that at host time `from` the server's clock is `ahead` and starts to drift by `ppm`.
-  void record_change(Instant from, Duration ahead, std::int64_t ppm) {
-    segments_.push_back({from, ahead, ppm});
-  }
+  void record_change(const ClockSetting& setting) { settings_.push_back(setting); }
 
   // Returns the server's wall time at host time `at`.
   WallInstant wall(Instant at) const;
-  // Returns the last host time up to `latest` at which the server's clock read `wall`. Returns
-  // `latest` if the clock was frozen or jumped over that value.
-  Instant host_before(WallInstant wall, Instant latest) const;
+  // Returns the first and the last host time in `range` at which the server's clock read `wall`.
+  // They differ if the clock was frozen or jumped back. Returns nothing if there is no such time.
+  std::optional<TimeRange> host_times(WallInstant wall, TimeRange range) const;
   // Returns the host time at which the clock will read `wall` if it keeps the rate that it has at
   // `now`. Returns nothing if the clock is frozen.
   std::optional<Instant> at_present_rate(WallInstant wall, Instant now) const;
@@ -34,17 +43,9 @@ class ClockTimeline {
   std::optional<Instant> host_time_at(WallInstant wall, Instant from) const;
 
  private:
-  struct Segment {
-    Instant from;
-    Duration ahead;
-    std::int64_t ppm;
-  };
-  const Segment& segment_at(Instant at) const;
-  WallInstant wall_time_in(const Segment& segment, Instant at) const;
-  std::optional<Instant> solve(const Segment& segment, WallInstant wall) const;
+  const ClockSetting& setting_at(Instant at) const;
 
-  Duration wall_minus_host_;
-  std::vector<Segment> segments_;
+  std::vector<ClockSetting> settings_;
 };
 
 }  // namespace holdfast::live

@@ -148,36 +148,6 @@ std::vector<ParseError> validate_for_existing_servers(const Scenario& scenario,
   return errors;
 }
 
-bool ClockReading::agrees_with(const ClockReading& other) const {
-  const Duration apart = std::chrono::abs(wall_minus_host - other.wall_minus_host);
-  return apart <= error + other.error;
-}
-
-ClockReading read_clock(CommandConnection& server) {
-  constexpr int kSamples = 32;
-  constexpr Duration kResolution = 1us;  // TIME has microsecond resolution.
-
-  ClockReading best;
-  for (int i = 0; i < kSamples; ++i) {
-    const Instant before = os::host_now();
-    const auto time = server.try_call({"TIME"}, kReplyTimeout);
-    const Duration half = (os::host_now() - before) / 2;
-    if (!time || time->elements.size() != 2) {
-      throw os::EnvironmentFailure("cannot read a Redis server's clock with TIME: " +
-                                   (time ? time->text : server.last_error()));
-    }
-
-    // Assume that the server read its clock in the middle of the round trip. The error is then at
-    // most half of the round trip, so keep the fastest sample.
-    if (i > 0 && half + kResolution >= best.error) continue;
-    const Duration wall =
-        model::parse_number<std::int64_t>(time->elements[0].text).value_or(0) * 1s +
-        model::parse_number<std::int64_t>(time->elements[1].text).value_or(0) * 1us;
-    best = {wall - (before + half).time_since_epoch(), half + kResolution};
-  }
-  return best;
-}
-
 ExistingServers::ExistingServers(const Scenario& scenario, const std::vector<Endpoint>& addresses)
     : key_prefix_(new_prefix()), other_databases_(scenario.lock.protocol() != nullptr) {
   for (std::size_t i = 0; i < scenario.lock.nodes.size(); ++i) {

@@ -8,6 +8,7 @@
 
 #include "scenarios/src/model/model.h"
 #include "scenarios/src/model/read/parse.h"
+#include "scenarios/src/worlds/live/backends/redis/clock_reading.h"
 #include "scenarios/src/worlds/live/backends/redis/command_connection.h"
 #include "scenarios/src/worlds/live/network/server_address.h"
 
@@ -18,18 +19,6 @@ namespace holdfast::live {
 // protocol that is not shipped needs --allow-exec.
 std::vector<model::ParseError> validate_for_existing_servers(
     const model::Scenario& scenario, const std::vector<Endpoint>& addresses);
-
-// A server's wall clock minus the host's CLOCK_BOOTTIME, accurate to within `error`. It is used to
-// convert MONITOR timestamps to host time.
-struct ClockReading {
-  Duration wall_minus_host{};
-  Duration error{};
-
-  // Returns true if the readings are equal within their errors, so the clock has not jumped.
-  bool agrees_with(const ClockReading& other) const;
-};
-// Sends TIME repeatedly and uses the fastest round trip. Throws EnvironmentFailure if TIME fails.
-ClockReading read_clock(CommandConnection& server);
 
 class ExistingServers {
  public:

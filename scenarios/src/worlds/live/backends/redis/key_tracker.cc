@@ -80,7 +80,7 @@ void KeyTracker::expire(const Name& name) {
 }
 
 // Expires the key `name`, if there is one and a command at server time `now` finds it expired. Uses
-// the command's timestamp, because the host time of a clock fault is only approximate.
+// the command's timestamp, because its host time may be only a lower bound.
 void KeyTracker::expire_on_access(const Name& name, WallInstant now) {
   const auto key = keys_.find(name);
   if (key == keys_.end()) return;
@@ -192,17 +192,20 @@ void KeyTracker::apply(const MonitorLine& line, WallInstant started) {
   }
 }
 
-// Finds the client, the connection and the send time of the command that ran at `at_`. The command
-// is the latest equal request that the proxy had forwarded on the port's latest connection.
-void KeyTracker::identify_sender(const MonitorLine& line) {
+bool KeyTracker::has_changed_a_key() const {
+  return std::ranges::any_of(accessed_, [](const auto& key) { return key.second; });
+}
+
+// Finds the client and the connection of a command. Returns its request, which is the latest equal
+// one that the proxy had forwarded on the port's latest connection, or null.
+const ForwardedRequest* KeyTracker::identify_sender(const MonitorLine& line) {
   // The address is "127.0.0.1:5000".
   const std::string port = line.client.substr(line.client.rfind(':') + 1);
   port_ = model::parse_number<std::uint16_t>(port).value_or(0);
   const auto connection = source_.connections.lower_bound({port_, line.arrived});
   const bool found = connection != source_.connections.end() && connection->first.first == port_;
   actor_ = found ? connection->second.client : 0;
-  sent_ = at_;
-  if (actor_ == 0) return;
+  if (actor_ == 0) return nullptr;
 
   // A request that never matches, such as an encrypted one, must not make the search quadratic.
   constexpr std::ptrdiff_t kMaxQueued = 1000;
@@ -215,24 +218,38 @@ void KeyTracker::identify_sender(const MonitorLine& line) {
       std::ranges::upper_bound(requests, line.arrived, {}, &ForwardedRequest::forwarded);
   const auto earlier = std::ranges::subrange(requests.begin(), later) | std::views::reverse;
   for (const ForwardedRequest& request : earlier | std::views::take(kMaxQueued)) {
-    if (request.bytes != bytes) continue;
-    sent_ = std::min(request.sent, at_);
-    return;
+    if (request.bytes == bytes) return &request;
   }
+  return nullptr;
+}
+
+// Finds when the command was sent and when it ran. Returns false if it may have run much earlier
+// than `at_`, because neither its timestamp nor its request tells.
+//
+// The time at which a MONITOR line arrives is only an upper bound: on a busy host, the client can
+// have its reply by then. So a command gets the earliest time that fits its request.
+bool KeyTracker::find_times(const MonitorLine& line, const ForwardedRequest* request) {
+  const auto by_clock = source_.times.host_times(line.server_time, {Instant(), line.arrived});
+  at_ = by_clock ? by_clock->latest : line.arrived;
+  sent_ = request != nullptr ? std::min(request->sent, at_) : at_;
+  if (request == nullptr || request->forwarded > at_) return by_clock && by_clock->earliest == at_;
+
+  const TimeRange possible{request->forwarded, at_};
+  at_ = source_.times.host_times(line.server_time, possible).value_or(possible).earliest;
+  return true;
 }
 
 // Records the current command for explanations. Any further lines are the calls of its script.
 void KeyTracker::record_command(std::span<const MonitorLine> lines) {
   const Command command = command_of(lines.front());
-  history::Message message{
-      .sent = history_.since_start(sent_),
-      .client = actor_,
-      .node = source_.node,
-      .text = sim::message_text(command),
-      .ran = history_.since_start(at_),
-      .writes = std::ranges::any_of(accessed_, [](const auto& key) { return key.second; }),
-      .script = scripts_.source_of(command),
-      .number = number_};
+  history::Message message{.sent = history_.since_start(sent_),
+                           .client = actor_,
+                           .node = source_.node,
+                           .text = sim::message_text(command),
+                           .ran = history_.since_start(at_),
+                           .writes = has_changed_a_key(),
+                           .script = scripts_.source_of(command),
+                           .number = number_};
   for (const MonitorLine& call : lines.subspan(1)) {
     sim::add_call(message, sim::message_text(command_of(call)));
   }
@@ -244,13 +261,21 @@ void KeyTracker::replay(const std::vector<MonitorLine>& lines,
   for (auto next = lines.begin(); next != lines.end();) {
     // Apply the next command, and the commands that it called if it is a script.
     const MonitorLine& command = *next;
-    at_ = source_.times.host_before(command.server_time, command.arrived);
     ++number_;
-    identify_sender(command);
+    const bool is_timed = find_times(command, identify_sender(command));
+    const bool follows_untimed = at_ < last_change_.at && !last_change_.is_timed;
+    at_ = std::max(at_, last_change_.at);  // MONITOR's order is certain.
     accessed_.clear();
     do {
       apply(*next++, command.server_time);
     } while (next != lines.end() && next->in_script());
+
+    if (has_changed_a_key()) {
+      last_change_ = {at_, is_timed && !follows_untimed};
+      if (actor_ != 0 && !last_change_.is_timed) {
+        evidence_.add_key_gap("the server's clock does not tell when a client's command ran");
+      }
+    }
 
     // The snapshot takes effect where its own script appears among the commands.
     if (snapshot && command.arguments.size() > 1 && command.arguments[1] == kSnapshotScript) {

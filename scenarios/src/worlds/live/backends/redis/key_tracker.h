@@ -3,7 +3,8 @@
 // Keyspace notifications show which keys each command changed and which keys expired. They contain
 // no values or TTLs, so the commands from MONITOR are also applied to a sim::Mirror. If the mirror
 // disagrees with a notification, the tracker records a gap in the evidence. (Reading the
-// replication stream would add a replica, which min-replicas-to-write and Sentinel count.)
+// replication stream would add a replica, which min-replicas-to-write and Sentinel count.) It also
+// records a gap if a client's write may appear to come after its own reply.
 #pragma once
 
 #include <map>
@@ -71,7 +72,9 @@ class KeyTracker {
     Instant since;  // The last time at which the key was known to exist.
   };
 
-  void identify_sender(const MonitorLine& line);
+  const ForwardedRequest* identify_sender(const MonitorLine& line);
+  bool find_times(const MonitorLine& line, const ForwardedRequest* request);
+  bool has_changed_a_key() const;
   void record_command(std::span<const MonitorLine> lines);
   void load(const KeySnapshot& snapshot);
   void apply(const MonitorLine& line, WallInstant started);
@@ -89,6 +92,10 @@ class KeyTracker {
   sim::ScriptSources scripts_;
   std::map<Name, Key> keys_;     // The unexpired keys.
   bool needs_snapshot_ = false;  // The mirror could not decode the payload of a RESTORE.
+  struct {
+    Instant at{};
+    bool is_timed = true;  // Otherwise `at` is only an upper bound.
+  } last_change_;          // The latest command that changed a lock key.
   // The current command or script: its sender, its time, and whether it changed each of its keys.
   history::ActorId actor_ = 0;
   std::uint16_t port_ = 0;

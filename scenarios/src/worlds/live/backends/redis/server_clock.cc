@@ -1,12 +1,13 @@
 #include "scenarios/src/worlds/live/backends/redis/server_clock.h"
 
 #include <sys/mman.h>
-#include <time.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstdlib>
 #include <thread>
 
+#include "scenarios/src/worlds/live/backends/redis/clock_reading.h"
 #include "scenarios/src/worlds/live/process/shim_support.h"
 #include "scenarios/src/worlds/live/shim/clock_page.h"
 #include "sim/os/environment_failure.h"
@@ -14,25 +15,8 @@
 namespace holdfast::live {
 namespace {
 
-std::int64_t read_clock(clockid_t clock) {
-  timespec now{};
-  clock_gettime(clock, &now);
-  return now.tv_sec * std::int64_t{1'000'000'000} + now.tv_nsec;
-}
-
 holdfast_clock_numbers numbers_of(const holdfast_clock_page& page) {
-  return {page.reference_wall_ns, page.reference_monotonic_ns, page.rate_ppm};
-}
-
-// Updates the shared page under its seqlock. The server repeats a read while the sequence is odd.
-void publish(holdfast_clock_page& page, const holdfast_clock_numbers& numbers) {
-  const std::uint32_t sequence = page.sequence;
-  __atomic_store_n(&page.sequence, sequence + 1, __ATOMIC_RELAXED);
-  __atomic_thread_fence(__ATOMIC_RELEASE);
-  __atomic_store_n(&page.reference_wall_ns, numbers.wall_ns, __ATOMIC_RELAXED);
-  __atomic_store_n(&page.reference_monotonic_ns, numbers.monotonic_ns, __ATOMIC_RELAXED);
-  __atomic_store_n(&page.rate_ppm, numbers.rate_ppm, __ATOMIC_RELAXED);
-  __atomic_store_n(&page.sequence, sequence + 2, __ATOMIC_RELEASE);
+  return {page.reference_wall_ns, page.reference_host_ns, page.rate_ppm};
 }
 
 // Reads the server's clock with TIME, or with INFO on a Sentinel, which has no TIME command.
@@ -61,7 +45,7 @@ bool has_clock_fault(const model::Scenario& scenario, const std::string& node) {
 ServerClock::ServerClock(const std::filesystem::path& file, std::filesystem::path shim)
     : file_(file), shim_(std::move(shim)) {
   page_ = static_cast<holdfast_clock_page*>(map_shared_page(file_, sizeof *page_));
-  publish(*page_, {read_clock(CLOCK_REALTIME), read_clock(CLOCK_MONOTONIC), 0});
+  *page_ = {0, 0, read_host_clock().wall_minus_host.count(), 0, 0};
 }
 
 ServerClock::~ServerClock() { munmap(page_, sizeof *page_); }
@@ -70,10 +54,17 @@ std::vector<std::pair<std::string, std::string>> ServerClock::environment() cons
   return {{"LD_PRELOAD", shim_.string()}, {HOLDFAST_CLOCK_VARIABLE, file_.string()}};
 }
 
+// The server repeats its reading while the sequence is odd. The time of the change is taken during
+// that period, so the server uses the new numbers from exactly that time on.
 void ServerClock::adjust(Duration by, std::int64_t ppm) {
-  const std::int64_t monotonic = read_clock(CLOCK_MONOTONIC);
-  const std::int64_t wall = holdfast_wall_time(numbers_of(*page_), monotonic) + by.count();
-  publish(*page_, {wall, monotonic, ppm});
+  __atomic_fetch_add(&page_->sequence, 1, __ATOMIC_SEQ_CST);
+  __atomic_thread_fence(__ATOMIC_RELEASE);
+  const std::int64_t host = os::host_now().time_since_epoch().count();
+  const std::int64_t wall = holdfast_wall_time(numbers_of(*page_), host) + by.count();
+  __atomic_store_n(&page_->reference_wall_ns, wall, __ATOMIC_RELAXED);
+  __atomic_store_n(&page_->reference_host_ns, host, __ATOMIC_RELAXED);
+  __atomic_store_n(&page_->rate_ppm, ppm, __ATOMIC_RELAXED);
+  __atomic_fetch_add(&page_->sequence, 1, __ATOMIC_RELEASE);
 }
 
 os::FaultEvidence ServerClock::step(Duration by, RedisProcess& server) {
@@ -116,12 +107,17 @@ os::FaultEvidence ServerClock::verify(RedisProcess& server) const {
 }
 
 WallInstant ServerClock::now() const {
-  const std::int64_t monotonic = read_clock(CLOCK_MONOTONIC);
-  return WallInstant(Duration(holdfast_wall_time(numbers_of(*page_), monotonic)));
+  const std::int64_t host = os::host_now().time_since_epoch().count();
+  return WallInstant(Duration(holdfast_wall_time(numbers_of(*page_), host)));
+}
+
+ClockSetting ServerClock::setting() const {
+  return {Instant(Duration(page_->reference_host_ns)),
+          WallInstant(Duration(page_->reference_wall_ns)), page_->rate_ppm};
 }
 
 Duration ServerClock::offset() const {
-  return now().time_since_epoch() - Duration(read_clock(CLOCK_REALTIME));
+  return now().time_since_epoch() - std::chrono::system_clock::now().time_since_epoch();
 }
 
 std::int64_t ServerClock::rate_ppm() const { return page_->rate_ppm; }

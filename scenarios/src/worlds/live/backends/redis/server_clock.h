@@ -13,6 +13,7 @@
 
 #include <holdfast/time.h>
 
+#include "scenarios/src/worlds/live/backends/redis/clock_timeline.h"
 #include "scenarios/src/worlds/live/backends/redis/redis_process.h"
 #include "sim/os/fault_evidence.h"
 
@@ -49,6 +50,8 @@ class ServerClock {
   os::FaultEvidence verify(RedisProcess& server) const;
 
   WallInstant now() const;
+  // Returns the latest change of the clock.
+  ClockSetting setting() const;
   // Returns how far this clock is ahead of the host's wall clock.
   Duration offset() const;
   std::int64_t rate_ppm() const;

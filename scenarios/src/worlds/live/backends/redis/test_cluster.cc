@@ -22,11 +22,6 @@ namespace {
 
 constexpr Duration kSyncTimeout = 10s;
 
-Duration wall_minus_host() {
-  const auto wall = std::chrono::system_clock::now().time_since_epoch();
-  return std::chrono::duration_cast<Duration>(wall) - os::host_now().time_since_epoch();
-}
-
 std::string random_password() {
   std::random_device random;
   return fmt::format("{:08x}{:08x}{:08x}{:08x}", random(), random(), random(), random());
@@ -77,7 +72,7 @@ struct TestCluster::Server {
   std::optional<ServerClock> clock;
   std::unique_ptr<RedisProcess> process;  // Null for an existing server.
   CommandConnection* commands = nullptr;  // The runner's own connection.
-  ClockReading clock_reading;             // An existing server's clock at the start of the run.
+  ClockReading clock_reading;             // The unskewed clock at the start of the run.
   SocketAddress address;
   std::unique_ptr<Monitor> monitor;
   std::optional<ClockTimeline> times;
@@ -115,7 +110,6 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
                          const std::string& program)
     : scenario_(scenario),
       names_(names),
-      wall_minus_host_(wall_minus_host()),
       binary_(find_server_binary(program.empty() ? preferred_program(scenario) : program)) {
   if (scenario.cluster && binary_->major < 7) {
     throw os::EnvironmentFailure("a live cluster requires Redis 7.0 or later, but " +
@@ -212,7 +206,8 @@ void TestCluster::identify(Server& server) {
 void TestCluster::start_server(const ServerSpec& spec) {
   auto one = std::make_unique<Server>();
   one->name = spec.name;
-  one->times.emplace(wall_minus_host_);
+  one->clock_reading = read_host_clock();
+  one->times.emplace(one->clock_reading.wall_minus_host);
 
   RedisOptions options{.name = spec.name, .folder = folder() / spec.name};
   options.persistence = spec.persistence;
@@ -231,7 +226,7 @@ void TestCluster::start_server(const ServerSpec& spec) {
       has_clock_fault(scenario_, spec.name)) {
     one->clock.emplace(folder_.path() / (spec.name + ".clock"), find_clock_shim());
     one->clock->adjust(spec.clock_offset, spec.clock_ppm);
-    one->times->record_change(os::host_now(), one->clock->offset(), spec.clock_ppm);
+    one->times->record_change(one->clock->setting());
     options.environment = one->clock->environment();
   }
 
@@ -384,9 +379,8 @@ void TestCluster::step_clock(const std::string& name, Duration by) {
   }
 
   Server& one = find(name);
-  const Instant before = os::host_now();
   one.clock->step(by, *one.process);
-  one.times->record_change(before, one.clock->offset(), one.clock->rate_ppm());
+  one.times->record_change(one.clock->setting());
 }
 
 void TestCluster::set_clock_rate(const std::string& name, std::int64_t ppm) {
@@ -396,10 +390,8 @@ void TestCluster::set_clock_rate(const std::string& name, std::int64_t ppm) {
   }
 
   Server& one = find(name);
-  const Instant before = os::host_now();
-  const Duration ahead = one.clock->offset();
   one.clock->set_rate(ppm, *one.process);
-  one.times->record_change(before, ahead, ppm);
+  one.times->record_change(one.clock->setting());
 }
 
 std::optional<std::string> TestCluster::unexpected_exit() {
@@ -449,13 +441,14 @@ void TestCluster::record_accesses(const std::vector<MonitorLine>& lines, const C
         access->resource = resource;
       }
     }
-    history.add(times.host_before(line.server_time, line.arrived), *access);
+    const auto ran = times.host_times(line.server_time, {Instant(), line.arrived});
+    history.add(ran ? ran->latest : line.arrived, *access);
   }
 }
 
 void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& ids, Instant end) {
-  // Wait for the rest of each server's MONITOR output. The timestamps of an existing server are
-  // usable only if its clock has not jumped during the run.
+  // Wait for the rest of each server's MONITOR output. Its timestamps are usable only if its clock
+  // has not jumped during the run, except through a fault.
   bool complete = all_seen_, has_clock_jumped = false;
   for (auto& one : servers_) {
     if (!one->monitor) continue;
@@ -465,8 +458,9 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
     }
     const bool caught_up = one->monitor->catch_up(*one->commands, kSyncTimeout);
     complete = complete && caught_up && one->monitor->malformed().empty();
-    if (complete && one->process == nullptr) {
-      has_clock_jumped |= !read_clock(*one->commands).agrees_with(one->clock_reading);
+    if (complete && !one->clock) {
+      const ClockReading now = one->process ? read_host_clock() : read_clock(*one->commands);
+      has_clock_jumped |= !now.agrees_with(one->clock_reading);
     }
   }
 

@@ -85,7 +85,6 @@ class TestCluster final : public Backend {
 
   const model::Scenario& scenario_;
   history::History& names_;
-  Duration wall_minus_host_{};
   std::optional<ServerBinary> binary_;  // Empty when existing servers are used.
   std::string admin_password_;          // Empty when existing servers are used.
   std::unique_ptr<Mesh> mesh_;
