@@ -105,7 +105,7 @@ TEST(AsyncClient, RenewalsOfManyLocksAreBatched) {
 Task<void> release_during_outage(EventLoop& loop, Endpoint node, std::function<void()> outage) {
   test::IgnoreEvents quiet;
   AsyncClient client(loop, {std::move(node)}, quiet);
-  const LockOptions options{.ttl = 45s};
+  const LockOptions options{.ttl = 1h};
   const std::string key = "report";
   const std::stop_token never;
   const AcquireResult result = co_await client.acquire(key, options, never);
@@ -115,16 +115,15 @@ Task<void> release_during_outage(EventLoop& loop, Endpoint node, std::function<v
   co_await result.lease->release();
 }
 
-TEST(Shutdown, RetriesOfAReleaseEndSoonAfterTheirClient) {
+// The retries would otherwise last as long as the TTL, which is longer than a test may take.
+TEST(Shutdown, RetriesOfAReleaseEndWithTheirClient) {
   test::LiveServer killed, frozen;
   EventLoop loop;
-  const Instant start = loop.now();
   loop.spawn(release_during_outage(loop, killed.by_port(), [&] { killed.kill_hard(); }),
              ThreadRole::caller);
   loop.spawn(release_during_outage(loop, frozen.by_port(), [&] { frozen.freeze(); }),
              ThreadRole::caller);
   loop.run();
-  EXPECT_LT(loop.now() - start, 15s);
 }
 
 }  // namespace

@@ -25,6 +25,9 @@ namespace {
 std::atomic<int> lookups = 0;
 std::atomic<bool> may_finish = false;
 
+// A lookup of "hangs.test" blocks until this is set.
+std::atomic<bool> has_hang_ended = false;
+
 // Stands in for the C library's resolver lock, which a lookup takes, and so does its thread's exit.
 std::atomic<bool> resolver_locked = false;
 void hold_resolver_lock() {
@@ -51,7 +54,10 @@ extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo
   using Resolver = int (*)(const char*, const char*, const addrinfo*, addrinfo**);
   static const auto system = reinterpret_cast<Resolver>(dlsym(RTLD_NEXT, "getaddrinfo"));
   const std::string_view name = host == nullptr ? "" : host;
-  if (name == "hangs.test") std::this_thread::sleep_for(std::chrono::seconds(3));
+  if (name == "hangs.test") {
+    has_hang_ended.wait(false);
+    return EAI_AGAIN;
+  }
   if (name == "waits.test") {
     ++lookups;
     while (!may_finish) std::this_thread::sleep_for(std::chrono::milliseconds(1));
@@ -81,7 +87,6 @@ namespace holdfast {
 namespace {
 
 using namespace std::chrono_literals;
-using std::chrono::steady_clock;
 using test::LiveServer;
 using test::relaxed_options;
 
@@ -191,7 +196,9 @@ TEST(HostNames, LookupMayOutlastTheConnectTimeout) {
   EXPECT_TRUE(Lock(client, "k", relaxed_options()).try_lock());
 }
 
+// A call that waited for the resolver would never return.
 TEST(HostNames, SlowLookupDoesNotDelayOtherNodes) {
+  has_hang_ended = false;
   LiveServer one;
   LiveServer other;
   std::optional<Client> client;
@@ -201,13 +208,13 @@ TEST(HostNames, SlowLookupDoesNotDelayOtherNodes) {
   options.ttl = 1s;
   options.request_timeout = 500ms;
   Lock lock(*client, "k", options);
-  const auto begin = steady_clock::now();
   ASSERT_TRUE(lock.try_lock());
   std::this_thread::sleep_for(1500ms);
   EXPECT_TRUE(lock.held()) << "renewal must continue during the lookup";
   lock.unlock();
   client.reset();
-  EXPECT_LT(steady_clock::now() - begin, 2900ms) << "no call may wait for the resolver";
+  has_hang_ended = true;
+  has_hang_ended.notify_all();
 }
 
 // Each lock with `replicas` opens its own connection, so many lookups of one name can overlap.

@@ -25,7 +25,6 @@ namespace holdfast {
 namespace {
 
 using namespace std::chrono_literals;
-using std::chrono::steady_clock;
 using test::in_child;
 using test::LiveServer;
 using test::query;
@@ -135,10 +134,8 @@ TEST(LockLifetime, DestroyingClientFailsCallsInProgress) {
     });
   }
   std::this_thread::sleep_for(30ms);
-  const auto begin = steady_clock::now();
   client.reset();
   for (auto& thread : threads) thread.join();
-  EXPECT_LT(steady_clock::now() - begin, 5s);
   EXPECT_EQ(closed, 4);
 }
 

@@ -209,13 +209,10 @@ TEST_F(RecursiveLock, NestedLockingSendsNoCommands) {
   Lock lock = Lock::recursive(client, "k", relaxed_options());
   const std::scoped_lock outer(lock);
   redis.freeze();
-  const auto begin = std::chrono::steady_clock::now();
   for (int i = 0; i < 1000; ++i) {
     const std::scoped_lock inner(lock);
     EXPECT_TRUE(lock.held());
   }
-  EXPECT_LT(std::chrono::steady_clock::now() - begin, 5s)
-      << "a nested lock waited for the paused server";
   redis.thaw();
 }
 

@@ -274,9 +274,8 @@ TEST(LoopLifetime, RunReturnsAfterLastLeaseAndClientAreDestroyed) {
   auto locks = std::make_unique<AsyncClient>(loop, std::vector{redis.by_port()}, observer);
   watch_load(*locks, 24h);
   loop.spawn(take_and_let_go(locks), ThreadRole::caller);
-  const Instant begin = loop.now();
   loop.run();
-  EXPECT_LT(loop.now() - begin, 1min);
+  EXPECT_EQ(locks, nullptr);
 }
 
 Task<void> take_all(AsyncClient& locks, std::shared_ptr<LeaseSet>& leases) {

@@ -243,9 +243,12 @@ TEST(SentinelAuth, UsesSentinelPassword) {
   LiveServer master;
   SentinelUnderTest sentinel(master.by_port().port, 1, "requirepass s3cret\n");
   const std::string node = "sentinel://" + sentinel.address() + "/mymaster";
-  Client client({.nodes = {node}, .sentinel_password = "s3cret"});
+  const ClientOptions options{.nodes = {node}, .sentinel_password = "s3cret"};
+  Client early(options);  // It waits until the Sentinel has reached the master.
+  ASSERT_TRUE(Lock(early, "other", relaxed_options()).try_lock_for(20s));
+  Client client(options);
   Lock lock(client, kJob, relaxed_options());
-  EXPECT_TRUE(lock.try_lock_for(20s));  // The Sentinel must have reached the master.
+  ASSERT_TRUE(lock.try_lock());
   lock.unlock();
   Client stranger({.nodes = {node}});
   Lock refused(stranger, kJob, lease_of_6s());

@@ -17,9 +17,10 @@ namespace {
 using namespace std::chrono_literals;
 using test::RedisUnderTest;
 
-// This retry interval is so long that the tests would fail if they relied on polling.
+// A waiter that has the lock before this retry interval has passed was woken. The simulated tests
+// in
+// ../lock/waiting_test.cc limit how long that takes.
 constexpr Duration kPause = 60s;
-constexpr Duration kWoken = 10s;  // A generous bound for a wakeup, including its jitter.
 
 LockOptions published() {
   LockOptions lock;
@@ -87,7 +88,7 @@ Task<void> hold_until_subscribed(RedisAndLoop& redis, Reply& channels, Command l
   std::stop_token never;
   auto result = co_await client.acquire(key, published(), std::move(never));
   if (!result.lease) co_return;
-  const Instant end = redis.loop.now() + kWoken;
+  const Instant end = redis.loop.now() + kPause;
   while (channels.elements.empty() && redis.loop.now() < end) {
     CallResult answer;
     Command question = {"PUBSUB", "CHANNELS"};
@@ -114,7 +115,7 @@ TEST(WaitingOnRedis, AReleaseWakesTheWaiter) {
   CallResult nothing;
   redis.loop.spawn(hold_until_subscribed(redis, channels, {}, nothing), ThreadRole::caller);
   redis.loop.spawn(take_turns(redis, 1, 0ms, published(), turns), ThreadRole::caller);
-  EXPECT_LT(run_all(redis), kWoken);
+  EXPECT_LT(run_all(redis), kPause);
   EXPECT_EQ(turns.taken, 1);
   EXPECT_TRUE(channels.elements.at(0).text.starts_with("jobs/42:waiters{jobs/42}:"));
 }
@@ -128,7 +129,7 @@ TEST(WaitingOnRedis, LockIsHandedOverRepeatedly) {
   for (int client = 0; client < 3; ++client) {
     redis.loop.spawn(take_turns(redis, 30, 1ms, lock, turns), ThreadRole::caller);
   }
-  EXPECT_LT(run_all(redis), 60s);  // Each handover has at most 100 ms of jitter.
+  EXPECT_LT(run_all(redis), 6 * lock.retry);  // Polling would cost one interval for most turns.
   EXPECT_EQ(turns.taken, 90);
   EXPECT_FALSE(turns.overlapped) << test::kFinding;
   EXPECT_EQ(redis.query({"DBSIZE"}).reply, Reply::number(0));
@@ -177,7 +178,7 @@ TEST(WaitingOnRedis, WaiterRetriesAfterSubscriberReconnects) {
   const Command kill = {"CLIENT", "KILL", "TYPE", "pubsub"};
   redis.loop.spawn(hold_until_subscribed(redis, channels, kill, killed), ThreadRole::caller);
   redis.loop.spawn(take_turns(redis, 1, 0ms, published(), turns), ThreadRole::caller);
-  EXPECT_LT(run_all(redis), kWoken);
+  EXPECT_LT(run_all(redis), kPause);
   EXPECT_EQ(killed.reply, Reply::number(1));
   EXPECT_EQ(turns.taken, 1);
 }
@@ -192,7 +193,7 @@ TEST(WaitingOnRedis, FallsBackToPollingWhenChannelsAreDenied) {
   lock.retry = 500ms;
   redis.loop.spawn(take_turns(redis, 1, 300ms, lock, turns), ThreadRole::caller);
   redis.loop.spawn(take_turns(redis, 1, 0ms, lock, turns), ThreadRole::caller);
-  EXPECT_LT(run_all(redis), kWoken);
+  EXPECT_LT(run_all(redis), kPause);
   EXPECT_EQ(turns.taken, 2);
   EXPECT_EQ(redis.query({"EXISTS", "jobs/42"}).reply, Reply::number(0));
 }

@@ -48,6 +48,24 @@ TEST(Redlock, FailedMinorityCausesNoDelay) {
   EXPECT_EQ(fixture.nodes_holding(fixture.a.all(Kind::acquired).at(0).token), 0u);
 }
 
+TEST(Redlock, NodesThatPauseLaterDelayNoCall) {
+  LockFixture fixture(5);
+  UsePlan plan = plan_of(true, 0s);
+  plan.times = 21;
+  plan.pause = 100ms;
+  fixture.start_client(fixture.a, plan);
+  fixture.at(50ms, [&] {
+    fixture.world.server(kN1).pause();
+    fixture.world.server(kN4).pause();
+  });
+  fixture.run(5s);
+  ASSERT_EQ(fixture.a.uses.size(), 21u);
+  for (const Use& use : fixture.a.uses) {
+    EXPECT_EQ(use.released, ReleaseOutcome::released);
+    EXPECT_LT(use.released_at - use.called_at, 50ms);
+  }
+}
+
 TEST(Redlock, ProbesUnresponsiveNodePeriodically) {
   LockFixture fixture(5);
   fixture.world.server(5).pause();

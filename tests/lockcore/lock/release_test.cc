@@ -42,6 +42,21 @@ TEST(Release, DeletesKeyButReportsExpiryWithinDriftAllowance) {
   EXPECT_TRUE(fixture.executed.back().changed);
 }
 
+TEST(Release, RetriesEndSoonAfterTheirClient) {
+  for (const Duration linger : {0s, 60s}) {
+    LockFixture fixture(1);
+    UsePlan plan{.work = 100ms, .linger = linger};
+    plan.options.ttl = 45s;
+    fixture.start_client(fixture.a, plan);
+    fixture.at(50ms, [&fixture] {
+      fixture.world.partition(kA, kN1, Direction::both, PartitionMode::refuse);
+    });
+    fixture.at(15s, [&fixture] { fixture.world.heal(kA, kN1); });
+    fixture.run();
+    EXPECT_EQ(fixture.executed_count("release", kA), linger == 0s ? 0u : 1u);
+  }
+}
+
 // If the client closed the connection, Redis would discard the release queued behind WAIT.
 TEST(Release, CleanupBehindWaitSurvivesLongPartition) {
   LockFixture fixture(1, 1);

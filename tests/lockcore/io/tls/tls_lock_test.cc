@@ -141,9 +141,12 @@ class TlsSentinel : public TlsLock {
 
 TEST_F(TlsSentinel, DiscoversTlsMaster) {
   for (const char* scheme : {"sentinel", "rediss+sentinel"}) {
-    Client client({.nodes = {node(scheme, tls_port_)}, .tls = trusting(authority_)});
+    const ClientOptions options{.nodes = {node(scheme, tls_port_)}, .tls = trusting(authority_)};
+    Client early(options);  // It waits until the Sentinel has reached the master.
+    ASSERT_TRUE(Lock(early, "other", relaxed_options()).try_lock_for(20s));
+    Client client(options);
     Lock lock(client, kJob, relaxed_options());
-    EXPECT_TRUE(lock.try_lock_for(20s));  // The Sentinel must have reached the master.
+    EXPECT_TRUE(lock.try_lock());
     EXPECT_FALSE(master_.inspect({"GET", kJob}).is_nil());
   }
 }
