@@ -117,6 +117,14 @@ function(holdfast_make_embeddable target)
   target_compile_options(${target} PRIVATE -fno-semantic-interposition)
 endfunction()
 
+# holdfast_link_first(TARGET libraries...) puts these libraries ahead of the target's own code. The
+# linker keeps the first copy of an inline function, which should be an optimized one.
+function(holdfast_link_first target)
+  list(TRANSFORM ARGN REPLACE "(.+)" "$<TARGET_FILE:holdfast_\\1>")
+  list(JOIN ARGN , files)
+  target_link_options(${target} PRIVATE "LINKER:--whole-archive,${files},--no-whole-archive")
+endfunction()
+
 # Defines HOLDFAST_CHECK. It is separate so that the checker can use it without linking the lock core.
 add_library(holdfast_assert INTERFACE)
 target_include_directories(holdfast_assert INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/lockcore/include>)

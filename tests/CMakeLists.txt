@@ -38,7 +38,7 @@ target_precompile_headers(holdfast_test_headers PUBLIC
   <gtest/gtest.h> <algorithm> <chrono> <filesystem> <functional> <map> <memory> <string> <vector>)
 
 # Builds everything that the unit, live and thread tests need.
-add_custom_target(holdfast_fast_tests DEPENDS holdfast holdfast_conformance_test)
+add_custom_target(holdfast_fast_tests DEPENDS holdfast holdfast_conformance_test holdfast_record_rows)
 
 # holdfast_tests(FOLDER LABEL libraries... [AND folders...]
 #                [LIVE patterns...] [LONG patterns...] [LONG-LIVE patterns...] [LONG-THREADS patterns...])
@@ -151,6 +151,10 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64)$")
   add_subdirectory(sim/runtime)
 endif()
 
+add_executable(holdfast_record_rows support/record_rows.cc)
+target_link_libraries(holdfast_record_rows PRIVATE holdfast_warnings holdfast_test_headers holdfast_suite)
+target_precompile_headers(holdfast_record_rows REUSE_FROM holdfast_test_headers)
+
 # Real lock libraries.
 holdfast_tests(drivers drivers holdfast_random_runs)
 foreach(world sim live)
@@ -174,6 +178,16 @@ holdfast_tests(lockcore/random unit holdfast_random_runs
   LONG *.EveryOmittedGuarantee* *.DocumentedGuaranteesHold)
 add_executable(holdfast_random lockcore/random/random_main.cc)
 target_link_libraries(holdfast_random PRIVATE holdfast_warnings holdfast_random_runs)
+
+# With the tests' unoptimized copies of the standard library's templates, a simulation takes twice as long.
+if(CMAKE_BUILD_TYPE STREQUAL Release)
+  foreach(target lockcore_test sim_test conformance_test)
+    holdfast_link_first(holdfast_${target} sim lockcore history)
+  endforeach()
+  foreach(target run_test search_test random_test drivers_test random record_rows)
+    holdfast_link_first(holdfast_${target} sim lockcore history check clients faults simulated model reports run)
+  endforeach()
+endif()
 
 # Comparisons with real systems, mutants, the soak test and the package.
 add_subdirectory(conformance/fidelity)

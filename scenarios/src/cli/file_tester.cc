@@ -16,6 +16,7 @@
 #include "scenarios/src/suite/render/table_notes.h"
 #include "scenarios/src/suite/requirements.h"
 #include "scenarios/src/suite/setting_fixes.h"
+#include "scenarios/src/util/skipped_fixes.h"
 #include "scenarios/src/util/stop.h"
 
 namespace holdfast::cli {
@@ -318,7 +319,8 @@ void FileTester::add_fixes(suite::TestResult& done) const {
   const search::SearchOptions options = unlimited_options();
   progress_.expect_only(0);  // Nothing tells how many candidates will be needed.
   const auto test = [&] { suite::add_fixes(setup_for_fixes(options), done); };
-  if (done.missing_rows.empty() && util::run_unless(options.should_stop, test)) return;
+  const bool is_wanted = done.missing_rows.empty() && !util::skips_fixes();
+  if (is_wanted && util::run_unless(options.should_stop, test)) return;
   for (suite::TableRow& row : done.table->rows) row.has_untested_fixes = true;
 }
 

@@ -19,6 +19,7 @@
 #include "reports/text/plain_text.h"
 #include "scenarios/src/engine/runner.h"
 #include "scenarios/src/model/scale.h"
+#include "scenarios/src/util/skipped_fixes.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::replay {
@@ -544,7 +545,7 @@ bool has_damage(const check::CheckResult& result) {
 }
 
 std::vector<TriedFix> try_fixes(const Scenario& scenario, const Harm& harm) {
-  if (scenario.application) return {};
+  if (scenario.application || util::skips_fixes()) return {};
   const Fix unchanged(scenario);
   const IsWanted any = [](const Fix&) { return true; };
   std::optional<FixTrial> trial;

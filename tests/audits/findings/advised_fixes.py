@@ -121,7 +121,7 @@ def attack(program, scenario, harm, fix, draw):
 
 def audit(program, file, seed=1):
     scenario, draw = load(file), random.Random(f"{file.name} {seed}")
-    for witness in run(program, scenario, "--seeds=5", "--explain")["violations"]:
+    for witness in run(program, scenario | {"seeds": 100}, "--seeds=5", "--explain")["violations"]:
         for fix in witness.get("fixes", []):
             if fix["outcome"] == "prevents it":
                 yield from attack(program, scenario, witness["explanation"]["check"], fix, draw)

@@ -2,6 +2,7 @@
 
 import argparse
 import json
+import os
 import re
 import subprocess
 import sys
@@ -49,10 +50,11 @@ def first_key(scenario):
 
 def run(program, scenario, *options):
     """Returns the scenario's entry in the JSON report, with the exit code as `status`."""
+    env = os.environ | ({} if "--explain" in options else {"HOLDFAST_SKIP_FIXES": "1"})  # Only then are they read.
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "case.json").write_text(json.dumps(scenario))
         done = subprocess.run([program, "run", "case.json", "--allow-exec", "--jobs=1", *options], cwd=folder,
-                              capture_output=True, text=True)
+                              env=env, capture_output=True, text=True)
         if done.returncode not in (0, 1):
             raise Rejected(scenario, done.stdout + done.stderr)
         report = json.loads(Path(folder, "reports-out/report.json").read_text())

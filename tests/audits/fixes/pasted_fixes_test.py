@@ -1,17 +1,21 @@
 """Each printed fix gives the promised result, and the audit notices one that does not."""
 
+from pathlib import Path
+
 import pytest
+from harness.files import copy_scenario
 from harness.program import CATALOGUE, PROGRAM, SCENARIOS, write
 from harness.tables import PLAIN
 from pasted_fixes import Shell, audit_lock_file, complaint_about_scenario_fix, complaint_about_table_fix, results
 
-SAMPLE = [next(CATALOGUE.glob(f"*/{name}.json")) for name in ("gc-pause", "failover-loses-lock", "task-runs-twice")]
+SAMPLE = [Path("failover.json"), *(next(CATALOGUE.glob(f"*/{name}.json")) for name in ("gc-pause", "task-runs-twice"))]
 
 
 @pytest.mark.parametrize("paths", [SAMPLE, pytest.param([CATALOGUE, SCENARIOS / "incidents"], marks=pytest.mark.long)],
                          ids=["sample", "all"])
 @pytest.mark.timeout(1800)
 def test_fixes_of_scenarios(paths):
+    copy_scenario("failover-loses-lock", "failover.json", '"until"', '"seeds": 100, "until"')  # Its fixes have long runs.
     audited = list(results(PROGRAM, paths, 0, 0))
     assert len(audited) >= 4 and not [one for one in audited if one[2]]
 

@@ -3,6 +3,8 @@
 import pytest
 from harness.program import holdfast, read, read_json, run_scenario, write
 
+pytestmark = pytest.mark.fixes(False)
+
 PROJECT = """
 import contextlib, os, random, threading, time
 import redis

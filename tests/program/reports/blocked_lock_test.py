@@ -82,6 +82,7 @@ def test_advice_is_about_the_longest_part():
 
 
 @pytest.mark.parametrize("length, retry", [("30s", "100ms"), ("5m", "10ms")])
+@pytest.mark.fixes(False)
 def test_counted_part_is_explained_after_a_long_error(length, retry):
     error = {"error": "n1", "text": "OOM command not allowed", "writes_only": True, "at": "100ms", "for": length}
     reason, _ = explain({"lock": {"ttl": "2s", "retry": retry, "watchdog": False, "durable_nodes": False}, "seeds": 1,

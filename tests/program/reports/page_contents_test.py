@@ -8,7 +8,7 @@ import pytest
 from harness.files import write_lock
 from harness.locks import ONE_SERVER, driver, works
 from harness.program import holdfast, read, run_scenario, write
-from harness.tables import DURABLE, PLAIN, REPLICATED, assert_worse, record, table, with_lock
+from harness.tables import DURABLE, PLAIN, REPLICATED, assert_worse, record_rows, table, with_lock
 
 
 def text_of(markup):
@@ -98,7 +98,7 @@ def test_design_limit_beside_a_safe_row_shows_the_fault_that_it_needs():
 def test_form_that_gets_worse_alone_has_its_change_and_its_run():
     lock = {"servers": REPLICATED | {"n3": {"replica_of": "n1"}}, "work": "8s",
             "lock": {"ttl": "10s", "watchdog": False, "replicas": 1}}
-    record(lock)
+    record_rows(lock, "failover")
     assert_worse(with_lock(lock, replicas=0), "failover")
     page = read("reports-out/test/index.html")
     form = re.search(r'<p><a href="([^"]*)">yes → no</a> <small>all replicas lag', page)[1]

@@ -9,6 +9,8 @@ import pytest
 from harness.locks import turn, works
 from harness.program import LOCKS, holdfast, read, write
 
+pytestmark = pytest.mark.fixes(False)
+
 PROJECTS = LOCKS / "projects"
 LATE_RIVAL = {"A": works("5s"), "B": turn("3500ms")}
 TOGETHER = {"A": turn(), "B": {"process": "A", "steps": turn()}}

@@ -50,9 +50,9 @@ def test_commands_of_a_bug():
 
 
 def test_commands_of_scenarios_and_of_their_replays():
-    outputs = paste_all(holdfast("run gc-pause bare-del --seeds 1 --explain").output)
+    outputs = paste_all(holdfast("run gc-pause bare-del --set seeds=5 --explain").output)
     assert len(outputs) >= 3
-    assert paste_all(holdfast("run gc-pause --seeds 1 --explain --out reports-out/replay").output, "reports-out/replay")
+    assert paste_all(holdfast("run gc-pause --set seeds=5 --explain --out reports-out/replay").output, "reports-out/replay")
 
 
 def test_command_finds_a_scenario_outside_the_working_directory():

@@ -14,7 +14,7 @@ INCIDENTS = SCENARIOS / "incidents"
                                           ("failover-loses-lock", "WAIT until replicas have confirmed the key"),
                                           ("fast-server-clock", "Renew the lease with a watchdog")])
 def test_each_demonstrated_failure_is_advised_the_fix_of_the_readme(name, advice):
-    assert re.search(f"remedy {advice} [^.]*. The price: ", holdfast("run --seeds 5 --explain", name).text)
+    assert re.search(f"remedy {advice} [^.]*. The price: ", holdfast("run --set seeds=5 --explain", name).text)
 
 
 def test_each_demonstrated_fix_reads_as_a_success():

@@ -75,6 +75,7 @@ def connect(config):
     return acquire
 """
 LOCK_FILE = {"servers": ONE_SERVER, "lock": {"driver": "lock.py", "ttl": "1s", "options": {}}, "work": "200ms"}
+CHEAP_FILE = {"servers": ONE_SERVER, "lock": {"protocol": "set-nx-px", "ttl": "1s"}, "work": "200ms"}
 LATE_RELEASE = {"A": works("1500ms", wait="0s"), "B": works("1s", "1200ms", "0s")}
 
 
@@ -100,7 +101,7 @@ def test_password_of_the_set_option_is_masked_and_its_finding_replays(is_passed)
         os.environ.update(PW="hunter2-hunter2", HOLDFAST_PASS_ENV="PW")
     write("lock.py", LOGS_IN)
     write("lock.json", LOCK_FILE)
-    command = "test lock.json --fail-fast --junit copy.xml --set lock.options.password=hunter2-hunter2"
+    command = "test lock.json --jobs=1 --fail-fast --junit copy.xml --set lock.options.password=hunter2-hunter2"
     results = [holdfast(command, status=1), holdfast(command, status=1)]
     [finding] = Path("lock.findings").iterdir()
     printed = shlex.split(re.search(r"holdfast (test lock.findings/.*)", results[0].output)[1])
@@ -113,7 +114,7 @@ def test_finding_replays_with_the_value_that_its_mask_stands_for():
     os.environ.update(MODE="unchecked", HOLDFAST_PASS_ENV="MODE")
     write("lock.py", LOGS_IN)
     write("lock.json", LOCK_FILE)
-    found = holdfast("test lock.json --fail-fast --set lock.options.release=unchecked", status=1)
+    found = holdfast("test lock.json --jobs=1 --fail-fast --set lock.options.release=unchecked", status=1)
     [finding] = Path("lock.findings").iterdir()
     assert read_json(finding)["lock"]["options"] == {"release": "***MODE***"}
     assert holdfast("run --allow-exec", finding, status=1).bugs == found.bugs
@@ -125,7 +126,12 @@ def test_untrusted_file_cannot_ask_for_a_variable():
     assert "--allow-exec" in run_scenario(BARE_DEL | {"description": "***PW***"}, status=2).text
 
 
-@pytest.mark.parametrize("separator", ["-", " ", '"', "'", "\\", "<&>", "_*`|", "é€😀", "/", "%,", "\t"])
+def first_with_fixes(first, *others):
+    """Returns the cases of a test. Only for the first does Holdfast search for fixes, which must be masked too."""
+    return [first, *(pytest.param(one, marks=pytest.mark.fixes(False)) for one in others)]
+
+
+@pytest.mark.parametrize("separator", first_with_fixes("'", "-", " ", '"', "\\", "<&>", "_*`|", "é€😀", "/", "%,", "\t"))
 def test_secret_is_masked_however_it_is_escaped_wrapped_or_cut(separator):
     secret = separator.join(f"zq{letter}xj" for letter in "abcdefghijklmnopqrstuvwx")
     os.environ.update(TENANT_KEY=secret, HOLDFAST_PASS_ENV="TENANT_KEY")
@@ -142,11 +148,11 @@ def test_secret_is_masked_however_it_is_escaped_wrapped_or_cut(separator):
     assert_nothing_shows("zq.xj", result)
 
 
-@pytest.mark.parametrize("options", [
+@pytest.mark.parametrize("options", first_with_fixes(
     {"url": "redis://app:hunter2@db:6379/0"}, {"url": "rediss://:hunter2@hunter2@db"}, {"url": "amqp://u:hunter2/hunter2@db"},
     {"url": "redis://:7Kq/hunter2=@cache:6379"}, {"url": "redis://:/hunter2@cache"},
     {"url": "postgres://app@srv:hunter2@srv/db"},
-    {"url": "redis://app:" + "hunter2-" * 30 + "@db"}, {"url": "redis://:hunter2@a:1,redis://:2hunter2@b:2"}])
+    {"url": "redis://app:" + "hunter2-" * 30 + "@db"}, {"url": "redis://:hunter2@a:1,redis://:2hunter2@b:2"}))
 def test_password_of_a_url_in_a_file_is_masked(options):
     write("lock.py", LOGS_IN)
     scenario = {"servers": ONE_SERVER, "lock": {"driver": "lock.py", "ttl": "1s", "options": options},
@@ -186,7 +192,7 @@ def test_shards_are_masked_and_merge():
     assert_nothing_shows("hunter2", *results)
 
 
-@pytest.mark.parametrize("name", ["password", "redis_pass", "auth"])
+@pytest.mark.parametrize("name", first_with_fixes("password", "redis_pass", "auth"))
 @pytest.mark.parametrize("is_shared", [False, True])
 def test_credential_of_a_file_is_masked_where_a_driver_prints_it(name, is_shared):
     describe = f"from holdfast_driver import Description\ndef describe(config): return Description(options={{'{name}': str}})"
@@ -201,14 +207,14 @@ def test_credential_of_a_file_is_masked_where_a_driver_prints_it(name, is_shared
 
 def test_secret_that_is_a_word_of_a_row_changes_no_baseline():
     os.environ.update(ROLE="client", HOLDFAST_PASS_ENV="ROLE")
-    write("lock.json", {"servers": ONE_SERVER, "lock": {"ttl": "1s"}, "work": "200ms"})
+    write("lock.json", CHEAP_FILE)
     holdfast("test --update")
     assert "client crash" in read("lock.baseline.json")
     holdfast("test --row all")
 
 
 def test_secret_in_an_unmasked_baseline_is_not_printed():
-    write("lock.json", {"servers": ONE_SERVER, "lock": {"ttl": "1s"}, "work": "200ms"})
+    write("lock.json", CHEAP_FILE)
     holdfast("test --update")
     baseline = read_json("lock.baseline.json")
     baseline["settings"]["lock.options.password"] = "hunter2-hunter2"
@@ -218,8 +224,7 @@ def test_secret_in_an_unmasked_baseline_is_not_printed():
 
 def test_baseline_is_masked():
     os.environ.update(PREFIX="hunter2-hunter2", HOLDFAST_PASS_ENV="PREFIX")
-    write("lock.json", {"servers": ONE_SERVER, "lock": {"ttl": "1s"}, "work": "200ms",
-                        "guarded": {"hunter2-hunter2": {}}})
+    write("lock.json", CHEAP_FILE | {"guarded": {"hunter2-hunter2": {}}})
     recorded = holdfast("test --update")
     assert "***PREFIX***" in read("lock.baseline.json")
     assert_nothing_shows("hunter2", recorded)

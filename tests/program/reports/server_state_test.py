@@ -5,6 +5,8 @@ import re
 import pytest
 from harness.locks import DELETE, SET, driver, explain, protocol, turn
 
+pytestmark = pytest.mark.fixes(False)
+
 CRASH = [{"crash": "A", "on": {"client": "A", "point": "acquired"}}]
 PAIR = {"A": turn(), "B": turn("1s", "9s")}
 

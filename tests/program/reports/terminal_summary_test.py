@@ -57,7 +57,7 @@ def screen_lines(command, columns, status=0):
 
 
 @pytest.mark.parametrize("columns", [60, 80])
-@pytest.mark.parametrize("command", ["run unmet.json stock-oversold --seeds=1 --explain", "test lock.json"])
+@pytest.mark.parametrize("command", ["run unmet.json stock-oversold --set=seeds=1 --explain", "test lock.json"])
 def test_only_text_to_paste_is_wider_than_the_terminal(command, columns):
     write_unmet_scenario()
     write("lock.json", {"servers": {"n1": {}}, "lock": {"protocol": "get-then-del", "ttl": "2s"}, "survives": {"pause": "3s"}})
@@ -71,6 +71,6 @@ def test_result_starts_with_the_harm_that_the_file_checks():
 
 def test_explanation_uses_a_wide_terminal():
     def line_count(columns):
-        return len(screen_lines("run gc-pause --seeds=1 --explain", columns))
+        return len(screen_lines("run gc-pause --set=seeds=1 --explain", columns))
 
     assert line_count(70) > line_count(200) > 0

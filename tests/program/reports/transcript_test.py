@@ -7,6 +7,8 @@ from harness.locks import (BARE_DEL, SET, assert_bug, assert_label, driver, expl
                            search, turn, works)
 from harness.program import LOCKS, holdfast, write
 
+pytestmark = pytest.mark.fixes(False)
+
 DRIVER = LOCKS / "hard_to_explain.py"
 
 

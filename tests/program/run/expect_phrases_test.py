@@ -3,8 +3,11 @@
 import json
 import re
 
+import pytest
 from harness.locks import CORRECT, ONE_SERVER, THREE_MASTERS, turn, works
 from harness.program import run_scenario
+
+pytestmark = pytest.mark.fixes(False)
 
 WRITE = {"write": "stock"}
 SINGLE = {"ttl": "10s", "watchdog": False}

@@ -7,6 +7,8 @@ import pytest
 from harness.locks import BARE_DEL, ONE_SERVER, run, turn, works
 from harness.program import run_scenario, write
 
+pytestmark = pytest.mark.fixes(False)
+
 # A works past its lease, so B is a second holder with any lock. A bare DEL then lets C in, too.
 LATE_RELEASE = {"seeds": 3, "expect": "two holders", "clients": {
     "A": works("3s", "0s", "0s"), "B": works("1500ms", "2500ms", "0s"), "C": works("100ms", "3200ms", "5s")}}

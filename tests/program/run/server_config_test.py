@@ -128,12 +128,13 @@ def test_no_password_reaches_any_output():
     write("redis.conf", "requirepass hunter2a\nmasterauth hunter2b\nuser app on >hunter2c ~* -wait\n"
                         "rename-command CONFIG hunter2d\nloadmodule m.so hunter2e\naclfile /hunter2f\nvault-token hunter2h\n")
     write("sentinel.conf", SENTINEL + "sentinel auth-pass mymaster hunter2g\nsentinel rename-command mymaster CONFIG hunter2d\n")
-    write("lock.json", lock_file(["redis.conf", "sentinel.conf"], sentinels=3))
+    cheap = {"lock": {"protocol": "set-nx-px", "ttl": "1s"}}
+    write("lock.json", lock_file(["redis.conf", "sentinel.conf"], sentinels=3) | cheap)
     output = holdfast("test --update", status=1).output
 
     # A baseline needs rows that are tested.
     ruled_out = dict.fromkeys(["user", "loadmodule", "aclfile", "vault-token"], "")
-    write("lock.json", lock_file(["redis.conf", "sentinel.conf", ruled_out], sentinels=3))
+    write("lock.json", lock_file(["redis.conf", "sentinel.conf", ruled_out], sentinels=3) | cheap)
     output += holdfast("test --update --out other").output
     files = [file for file in Path().rglob("*") if file.is_file() and file.suffix != ".conf"]
     assert Path("lock.baseline.json") in files and "warning: user ***" in output

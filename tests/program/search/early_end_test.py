@@ -4,7 +4,7 @@ import os
 import re
 
 from harness.locks import ONE_SERVER, driver, judge
-from harness.program import LOCKS, enter_new_folder, holdfast, read, write
+from harness.program import LOCKS, enter_new_folder, holdfast, read, start, write
 
 LEFT_OUT = r"100 runs found no new bug, so the test left out [\d,]+ planned runs and the table"
 RACY = {"servers": ONE_SERVER, "lock": {"protocol": "get-then-del", "ttl": "2s"}}  # Its bug needs a fault.
@@ -70,6 +70,9 @@ def test_slow_connect_is_named_and_planning_shows_its_progress():
 
     # The loop takes about 0.4 s on a fast machine, and planning has over twenty connects.
     write("slow.py", source.replace("def connect(config):\n", "def connect(config):\n    sum(range(50_000_000))\n"))
-    slow = judge("test --budget 1runs", polling("steady") | {"driver": os.path.abspath("slow.py")})
-    assert re.search(r"set-up of \S*slow.py takes [\d.]+ s, and runs again for each client", slow.text)
-    assert re.search(r"planning the runs; \d+ simulations? so far", " ".join(slow.progress))
+    write("slow.json", {"servers": ONE_SERVER, "lock": polling("steady") | {"driver": "slow.py"}})
+    awaited = {r"set-up of \S*slow.py takes [\d.]+ s, and runs again", r"planning the runs; \d+ simulations? so far"}
+    with start("test", "slow.json", "--budget=1runs", "--jobs=1") as test:
+        while awaited and (line := test.stdout.readline()):
+            awaited = {pattern for pattern in awaited if not re.search(pattern, line)}
+    assert not awaited

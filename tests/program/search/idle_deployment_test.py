@@ -13,6 +13,8 @@ from harness.tables import table
 sys.path.append(str(Path(__file__).resolve().parents[2] / "audits/table"))
 from lock_files import draw_lock_file, parse_duration  # noqa: E402
 
+pytestmark = pytest.mark.fixes(False)
+
 SENTINEL = {"n1": {"sentinels": 3, "down_after": "1s"}, "n2": {"replica_of": "n1"}}
 CLUSTER = {"servers": THREE_MASTERS | {f"r{name}": {"replica_of": name} for name in THREE_MASTERS},
            "cluster": {"node_timeout": "1s"}}

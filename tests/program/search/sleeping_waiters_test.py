@@ -5,6 +5,8 @@ from harness.locks import ONE_SERVER, THREE_MASTERS, driver, judge
 from harness.program import ANY_VERDICT, LOCKS, enter_new_folder, holdfast
 from harness.tables import REPLICATED, table
 
+pytestmark = pytest.mark.fixes(False)
+
 
 def polling(waiter, ttl="3s"):
     return driver("polling_lock", waiter=waiter) | {"ttl": ttl, "retry": "100ms"}

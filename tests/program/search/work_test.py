@@ -10,7 +10,7 @@ import re
 import pytest
 from harness.locks import ONE_SERVER, driver
 from harness.program import ANY_VERDICT, holdfast, read, write
-from harness.tables import PROTECTED
+from harness.tables import PROTECTED, record
 
 # With WAIT, the tested fixes have much longer runs than the scenario itself.
 LOST_KEY = {
@@ -36,17 +36,17 @@ COMMANDS = {
     "catalogue scenario": ("run gc-pause", None, (1_200, 850_000, 0)),
     "one run with expected harm": ("run lock.json --seeds 1", LOST_KEY, (12, 12_000, 0)),
     "built-in lock": ("test", on_one_server({"ttl": "30s"}, work="5s"), (2_500, 1_370_000, 0)),
-    "built-in lock with a TTL of an hour": ("test", on_one_server({"ttl": "1h"}, work="10m"), (2_750, 56_000_000, 0)),
-    "built-in lock on Sentinel": ("test", PROTECTED, (14_500, 33_400_000, 0)),
+    "built-in lock with a long TTL": ("test", on_one_server({"ttl": "10m"}, work="100s"), (2_750, 8_500_000, 0)),
     "lock with a bug": ("test", on_one_server({"protocol": "get-then-del", "ttl": "2s"}), (350, 60_000, 0)),
     "driver that polls": ("test --faults=crash", polling("steady", "30s", "100ms"), (460, 148_000, 18_000)),
     "driver that counts its attempts": ("test --faults=crash --budget=60runs", polling("gives-up", "5s", "10ms"), (97, 131_000, 25_000)),
 }
 
 
-def work_of(command):
-    output = holdfast(command, "--jobs=1", status=ANY_VERDICT, env=os.environ | {"HOLDFAST_COUNT_WORK": "1"}).output
-    return tuple(map(int, re.search(r"^work: (\d+) simulations, (\d+) events, (\d+) steps$", output, re.M).groups()))
+def assert_within(limits, output):
+    counts = tuple(map(int, re.search(r"^work: (\d+) simulations, (\d+) events, (\d+) steps$", output, re.M).groups()))
+    assert all(count <= limit for count, limit in zip(counts, limits)), f"{counts} exceeds {limits}"
+    assert counts[0] > limits[0] / 2, "the command has skipped work, or its limits are out of date"
 
 
 @pytest.mark.parametrize("name", COMMANDS)
@@ -54,13 +54,16 @@ def test_work_is_within_its_limits(name):
     command, file, limits = COMMANDS[name]
     if file:
         write("lock.json", file)
-    counts = work_of(command)
-    assert all(count <= limit for count, limit in zip(counts, limits)), f"{counts} exceeds {limits}"
-    assert counts[0] > limits[0] / 2, "the command has skipped work, or its limits are out of date"
+    assert_within(limits, holdfast(command, "--jobs=1", status=ANY_VERDICT, env=os.environ | {"HOLDFAST_COUNT_WORK": "1"}).output)
+
+
+def test_work_on_sentinel_is_within_its_limits():
+    # The table ends each fault at every instant that a run reveals, so that no cell rests on luck.
+    assert_within((14_500, 33_400_000, 0), record(PROTECTED).output)
 
 
 def test_expected_harm_gets_tested_fixes_after_many_runs_or_on_request():
     write("lock.json", LOST_KEY)
     for options, is_tested in [("--seeds 1", False), ("--seeds 1 --explain", True), ("--seeds 10000", True)]:
-        holdfast(f"run lock.json {options}")
+        holdfast(f"run lock.json --set seeds=20 {options}")
         assert ("Not tested" not in read("reports-out/report.md")) == is_tested, options

@@ -8,6 +8,8 @@ from harness.process import refusal
 from harness.program import ROOT, holdfast, read, write
 from harness.shards import SHARD, forged
 
+pytestmark = pytest.mark.fixes(False)
+
 DEEP = "[" * 200_000 + "]" * 200_000  # Enough to overflow the stack of a recursive function.
 
 

@@ -7,7 +7,9 @@ from xml.etree import ElementTree
 
 import pytest
 from harness.program import holdfast, read, read_json, write
-from harness.tables import BASELINE, FENCED, PLAIN, REPLICATED, assert_worse, record, rows_that_are, table, with_lock
+from harness.tables import BASELINE, FENCED, PLAIN, REPLICATED, assert_worse, record, record_rows, rows_that_are, table, with_lock
+
+pytestmark = pytest.mark.fixes(False)
 
 
 def test_harm_fails_only_against_a_baseline():
@@ -17,8 +19,9 @@ def test_harm_fails_only_against_a_baseline():
 
 
 def test_better_result_and_new_row_pass():
-    record(with_lock(FENCED, fencing=False))
-    write("mylock.json", FENCED | {"servers": REPLICATED})
+    short = FENCED | {"work": "500ms"}
+    record(with_lock(short, fencing=False))
+    write("mylock.json", short | {"servers": REPLICATED})
     result = holdfast("test --row all")
     assert re.search(r"\neviction +no +data damaged -> protected .* better\n", result.output)
     assert "Not yet in the baseline: failover and split brain.\nRecord the new results" in result.output
@@ -50,7 +53,7 @@ def test_worse_cell_may_be_a_correction_only_if_another_version_recorded_the_bas
 
 
 def test_directive_that_was_recorded_in_another_spelling_has_not_changed():
-    record(PLAIN | {"servers": {"n1": {"config": {"notify-keyspace-events": "KEA"}}}})
+    record_rows(PLAIN | {"servers": {"n1": {"config": {"notify-keyspace-events": "KEA"}}}}, "eviction")
     edit_baseline(lambda file: file["settings"].update({"servers.n1.config.notify-keyspace-events": "EAK"}))
     assert "Changed since" not in holdfast("test --row eviction").text
     edit_baseline(lambda file: file["settings"].update({"servers.n1.config.notify-keyspace-events": "Ex"}))
@@ -75,16 +78,15 @@ def test_row_with_filtered_runs_does_not_count_as_better():
 
 def test_every_resource_needs_its_fencing():
     guarded = {"orders": {"fencing": True}, "stock": {"fencing": True, "start": 5, "checked_by": ["oversold"]}}
-    record(FENCED | {"guarded": guarded})
-    assert table()["pause"]["data"] == "protected"
+    record_rows(FENCED | {"guarded": guarded}, "pause")
     for name, resource in guarded.items():
         assert_worse(FENCED | {"guarded": guarded | {name: resource | {"fencing": False}}}, "pause",
-                     f"guarded.{name}.fencing: true -> false")
+                     f"guarded.{name}.fencing: true -> false", "data protected -> damaged")
         holdfast("run reports-out/test/mylock.evidence/pause.json")
 
 
 def test_much_shorter_ttl_hides_no_stall():
-    record(with_lock(PLAIN, ttl="30s"))
+    record_rows(with_lock(PLAIN, ttl="30s"), "no fault")
     holdfast("test --max-faults 0 --set lock.ttl=2s --set lock.retry=4s", status=1)
     assert "no fault" in rows_that_are("worse")
 
@@ -128,8 +130,7 @@ def test_reports_show_a_worse_row():
 def test_row_that_already_says_no_can_get_worse_in_one_form():
     lock = {"servers": REPLICATED | {"n3": {"replica_of": "n1"}}, "work": "8s",
             "lock": {"ttl": "10s", "watchdog": False, "replicas": 1}}
-    record(lock)
-    assert not table()["failover"]["one_holder"]
+    record_rows(lock, "failover")
     result = assert_worse(with_lock(lock, replicas=0), "failover", "form all replicas lag", "before one holder, data safe")
     assert "  no  " in re.search(r"\nfailover .*WORSE\n", result.output)[0]
 
@@ -146,5 +147,5 @@ def test_one_cause_gets_one_block_after_the_changed_setting():
 
 def test_job_that_is_stopped_sooner_is_worse():
     lock = {"servers": {"n1": {}}, "lock": {"ttl": "1s", "max_hold": "5s"}, "work": "500ms"}
-    record(lock)
+    record_rows(lock, "long work")
     assert_worse(with_lock(lock, max_hold="1s") | {"abort_on_loss": True}, "long work", "job unfinished")

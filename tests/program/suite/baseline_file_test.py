@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from harness.locks import CORRECT
 from harness.program import assert_golden, holdfast, read, read_json, start, write
+from harness.shared import shared
 from harness.tables import BASELINE, FENCED, PLAIN, record, with_lock
 
 
@@ -118,7 +119,7 @@ def test_damaged_baseline_is_one_error():
 def two_baselines():
     write("sub/a.json", CORRECT | {"servers": {"n1": {"persistence": "aof_always"}}})
     write("b.json", CORRECT)
-    holdfast("test --update")
+    shared("test --update")
 
 
 def test_file_with_a_baseline_is_tested_whatever_its_keys(two_baselines):

@@ -71,6 +71,7 @@ def test_saved_finding_fails_at_once_and_is_not_saved_again(found):
     assert len(saved_findings()) == 1
 
 
+@pytest.mark.fixes(False)
 def test_replay_fails_even_if_the_bug_is_accepted(found):
     assert f"VIOLATED {BUG}" in holdfast(f"test {SAVED}", status=1).text
     holdfast(f"test {SAVED} --set accept.{BUG}=known", status=1)
@@ -84,6 +85,7 @@ def test_damaged_finding_is_not_skipped(found):
     assert "a fault must be one of" in holdfast(f"test {SAVED}", status=2).text
 
 
+@pytest.mark.fixes(False)
 def test_only_a_correct_lock_passes(found):
     assert holdfast(f"{SEARCH} --fail-fast --set lock.ttl=20s", status=1).bugs == {BUG}
     assert f"{BUG}-2.json" in saved_findings()

@@ -4,6 +4,8 @@ import pytest
 from harness.program import ROOT, holdfast, read, read_json, write
 from harness.tables import DURABLE, FIXED_LEASE, PLAIN, REPLICATED, measure, with_lock
 
+pytestmark = pytest.mark.fixes(False)
+
 
 def job(start, work):
     return [{"sleep": start}, {"acquire": "job", "wait": "60s"}, {"read": "data"}, {"work": work},

@@ -3,7 +3,9 @@
 import pytest
 from harness.locks import ONE_SERVER
 from harness.program import assert_golden, holdfast, read_json, write
-from harness.tables import DURABLE, FIXED_LEASE, PLAIN, assert_worse, measure, record, table, with_lock
+from harness.tables import DURABLE, FIXED_LEASE, PLAIN, assert_worse, measure, record, record_rows, table, with_lock
+
+pytestmark = pytest.mark.fixes(False)
 
 
 def jobs():
@@ -32,7 +34,7 @@ def test_ttl_below_the_job_of_the_files_clients_fails_even_with_update():
 
 def test_job_that_is_aborted_without_a_fault_fails():
     lock = {"servers": DURABLE, "lock": {"ttl": "10s"}, "abort_on_loss": True}
-    record(lock)
+    record_rows(lock, "no fault")
     row = measure(with_lock(lock, max_hold="1s"), "no fault", status=1)
     assert row["missed"] and row["one_holder"]
     holdfast("test --row eviction", status=1)

@@ -4,6 +4,8 @@ import pytest
 from harness.program import holdfast, write
 from harness.tables import DURABLE, REPLICATED, measure
 
+pytestmark = pytest.mark.fixes(False)
+
 
 def cluster(node_timeout, replicas=3):
     servers = {f"m{i}": {"persistence": "aof_always"} for i in (1, 2, 3)}

@@ -9,6 +9,8 @@ import pytest
 from harness.program import ANY_VERDICT, ROOT, holdfast, read, read_json, run_scenario, write
 from harness.servers import real_server
 
+pytestmark = pytest.mark.fixes(False)
+
 REPLICA = {"n2": {"replica_of": "n1"}}
 SHARDS = {"n2": {"replica_of": "n1"}, "n3": {}, "n4": {}}
 DURABLE = "appendonly yes\nappendfsync always\n"
@@ -67,6 +69,7 @@ def test_evicting_policy_evicts_unless_the_limit_is_zero(config, evicts):
     holdfast("run --seeds=1", row["evidence"][0], status=ANY_VERDICT)
 
 
+@pytest.mark.fixes(True)
 def test_server_that_skips_fsyncs_does_not_survive_a_power_loss():
     require(lock_file(DURABLE + "no-appendfsync-on-rewrite no"), "power loss", status=0)
     skipping = lock_file(DURABLE + "no-appendfsync-on-rewrite yes")

@@ -7,6 +7,9 @@ import subprocess
 
 import pytest
 from harness.program import ROOT, holdfast, read, write
+from harness.shared import shared
+
+pytestmark = pytest.mark.fixes(False)
 
 CONFIG = "loglevel notice\n# The lock needs this.\nappendonly yes\nappendfsync always\nmaxmemory 1gb\n"
 SENTINEL = "sentinel monitor mymaster 10.0.0.1 6379 2\nsentinel down-after-milliseconds mymaster 1000\n"
@@ -23,7 +26,7 @@ def change(file, old, new):
 def one_server():
     write("deploy/redis.conf", CONFIG)
     write("lock.json", {"servers": {"n1": {"config": "deploy/redis.conf"}}, **LOCK})
-    holdfast("test --update")
+    shared("test --update")
 
 
 def test_weaker_fsync_is_red(one_server):
@@ -35,7 +38,7 @@ def test_weaker_fsync_is_red(one_server):
 def test_eviction_policy_is_red(one_server):
     assert '"eviction": { "one_holder": true' in read("lock.baseline.json")
     write("deploy/redis.conf", CONFIG + "maxmemory-policy allkeys-lru\n")
-    text = holdfast("test", status=1).text
+    text = holdfast("test --row eviction", status=1).text
     assert 'maxmemory-policy: "noeviction" -> "allkeys-lru"' in text and "WORSE: eviction" in text
 
 
@@ -65,6 +68,7 @@ def test_comment_and_log_level_change_nothing(one_server):
     assert "Changed" not in holdfast("test").text
 
 
+@pytest.mark.fixes(True)
 def test_tested_fix_changes_a_directive_and_works():
     write("redis.conf", "port 6379")
     write("lock.json", {"servers": {"n1": {"config": "redis.conf"}}, **LOCK, "survives": {"power loss": "100ms"}})

@@ -6,7 +6,9 @@ import re
 import pytest
 from harness.locks import ONE_SERVER, driver, explain, turn
 from harness.program import holdfast, run_scenario, write
-from harness.tables import FENCED, PLAIN, REPLICATED, assert_worse, measure, record, table, with_lock
+from harness.tables import FENCED, PLAIN, REPLICATED, assert_worse, measure, record_rows, table, with_lock
+
+pytestmark = pytest.mark.fixes(False)
 
 READ, WRITE, ADD = {"read": "data"}, {"write": "data"}, {"write": "data", "add": 1}
 ON_READ = ["version", "store_token"]
@@ -127,7 +129,7 @@ def test_read_of_an_earlier_job_does_not_protect_a_blind_write():
 
 
 def test_losing_the_protection_is_worse_than_the_baseline():
-    record(PLAIN | {"guarded": {"data": {"protection": "version"}}})
+    record_rows(PLAIN | {"guarded": {"data": {"protection": "version"}}}, "eviction")
     assert_worse(PLAIN, "eviction", "data protected -> damaged")
 
 
@@ -145,6 +147,7 @@ def test_protection_that_cannot_work_is_an_error(resource, lock, advice):
     assert advice in run_scenario({"servers": ONE_SERVER, "lock": lock, "guarded": {"data": resource}}, status=2).text
 
 
+@pytest.mark.fixes(True)
 def test_fencing_does_not_protect_a_task_from_running_again():
     task = {"checked_by": ["runs-once"]}
     clients = {"A": turn("0s", "8s", WRITE, work("1s")), "B": turn("200ms", "0s", WRITE)}
@@ -157,6 +160,7 @@ def test_fencing_does_not_protect_a_task_from_running_again():
     assert table()["eviction"]["data"] == "at risk"
 
 
+@pytest.mark.fixes(True)
 def test_fix_that_adds_a_read_to_the_job_has_its_price_measured():
     task = {"checked_by": ["runs-once"], "protection": "version"}
     write("mylock.json", PLAIN | {"work": "1s", "guarded": {"data": task}, "survives": {"pause": True}})

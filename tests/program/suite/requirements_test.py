@@ -9,17 +9,20 @@ from harness.program import holdfast, read, write
 from harness.tables import BASELINE, FENCED, FIXED_LEASE, PLAIN, REPLICATED, measure, record, table, with_lock
 
 
+@pytest.mark.fixes(False)
 def test_size_is_tried_exactly():
     measure(FIXED_LEASE | {"survives": {"pause": "24.95s"}}, "pause")
     measure(FIXED_LEASE | {"survives": {"pause": "25.05s"}}, "pause", status=1)
 
 
+@pytest.mark.fixes(False)
 def test_fencing_survives_any_pause_but_only_if_it_covers_reads():
     lock = FENCED | {"survives": {"pause": "1m"}}
     assert measure(lock, "pause")["largest"] == 60
     measure(lock | {"guarded": {"data": {"fencing": "writes"}}}, "pause", status=1)
 
 
+@pytest.mark.fixes(False)
 def test_long_work_must_finish():
     lock = FIXED_LEASE | {"survives": {"long work": "40s"}}
     measure(with_lock(lock, watchdog=True), "long work")
@@ -27,12 +30,14 @@ def test_long_work_must_finish():
     measure(with_lock(lock, fencing=True), "long work", status=1)
 
 
+@pytest.mark.fixes(False)
 def test_update_cannot_accept_a_missed_requirement():
     write("mylock.json", PLAIN | {"survives": {"power loss": True}})
     holdfast("test --update", status=1)
     assert not Path(BASELINE).exists()
 
 
+@pytest.mark.fixes(False)
 def test_requirement_replaces_the_baseline_as_the_limit():
     record(FIXED_LEASE | {"survives": {"pause": "10s"}, "max_blocked": "1m"})
     for row, ttl, status in [("pause", "20s", 0), ("pause", "14s", 1), ("server clock", "20s", 1),
@@ -122,6 +127,7 @@ def test_requirement_that_cannot_be_checked_is_one_error(key, value, advice):
     assert re.search(rf"\Amylock.json:1:\d+: .*{advice}.*\n\Z", holdfast("test", status=2).output)
 
 
+@pytest.mark.fixes(False)
 def test_unfinished_job_does_not_hide_another_missed_row():
     write("mylock.json", {"servers": {"n1": {}}, "lock": {"ttl": "1s", "max_hold": "1s"}, "abort_on_loss": True, "work": "3s",
                           "survives": {"eviction": True}})
@@ -135,6 +141,7 @@ def test_fix_for_one_of_two_requirements_says_which_one_remains():
     assert 'No tested setting of this lock also meets "max_blocked".' in result.text
 
 
+@pytest.mark.fixes(False)
 def test_fault_that_cannot_happen_comes_with_the_missing_server():
     write("lock.json", PLAIN | {"survives": {"failover": True}})
     replica = re.search(r'as in ("n1-replica": \{.*?\})', holdfast("test", status=2).text)[1]

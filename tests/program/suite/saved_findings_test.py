@@ -20,7 +20,7 @@ FINDING = "mylock.findings/deleted-by-non-owner.json"
 def saved_race():
     """Saves the finding of the Python starter, which releases by GET and DEL."""
     holdfast("new mylock --driver python")
-    holdfast("test --fail-fast --faults pause", status=1)
+    holdfast("test --fail-fast --faults pause --jobs=1", status=1)
 
 
 def replay_after(old, new):
@@ -29,6 +29,7 @@ def replay_after(old, new):
     return holdfast("test", FINDING, status=1)
 
 
+@pytest.mark.fixes(False)
 def test_fault_follows_its_command(saved_race):
     assert '"command": "release GET"' in read(FINDING)
     result = replay_after("    try:\n", "    client.get(key), client.pttl(key)\n    try:\n")

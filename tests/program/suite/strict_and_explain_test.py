@@ -2,10 +2,12 @@
 
 import os
 
+import pytest
 from harness.files import saved_findings, write_lock
 from harness.program import holdfast
 
 
+@pytest.mark.fixes(False)
 def test_design_limit_is_explained_only_on_request():
     write_lock("set-nx-px")
     for option in "", "--explain":
@@ -23,6 +25,7 @@ def test_design_limit_fails_only_on_request():
     holdfast(search)
 
 
+@pytest.mark.fixes(False)
 def test_weakness_fails_only_on_request():
     write_lock("get-then-expire", ttl="30s")
     result = holdfast("test --faults pause")

@@ -6,6 +6,8 @@ import pytest
 from harness.program import LOCKS, holdfast, write
 from harness.tables import FENCED, FIXED_LEASE, PLAIN, REPLICATED, measure, table, with_lock
 
+pytestmark = pytest.mark.fixes(False)
+
 WATCHDOG_DRIVER = str(LOCKS / "shared_state.py")
 
 

@@ -30,6 +30,7 @@ def assert_each_cell_is_shown():
         assert (Path("reports-out/test") / page).exists()
 
 
+@pytest.mark.fixes(False)
 def test_scenarios_of_the_built_in_lock_show_their_cells():
     record(FENCED | {"servers": REPLICATED})
     assert_each_cell_is_shown()

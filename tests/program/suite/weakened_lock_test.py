@@ -5,8 +5,10 @@ import shutil
 import pytest
 from harness.locks import ONE_SERVER
 from harness.program import LOCKS, holdfast, read_json, write
-from harness.tables import (DURABLE, FENCED, FIXED_LEASE, PLAIN, PROTECTED, assert_worse, measure, record,
+from harness.tables import (DURABLE, FENCED, FIXED_LEASE, PLAIN, PROTECTED, assert_worse, measure, record, record_rows,
                             rows_that_are, table, with_lock)
+
+pytestmark = pytest.mark.fixes(False)
 
 
 def assert_guarded(edits, row, *phrases, lock=PROTECTED, options=None):
@@ -59,24 +61,24 @@ def test_losing_wait_with_a_slow_failover_fails():
 
 def test_much_shorter_ttl_with_a_watchdog_is_a_trade_off_that_fails():
     lock = {"servers": DURABLE, "lock": {"ttl": "10s"}}
-    record(lock)
-    assert_worse(with_lock(lock, ttl="1s"), "pause", "This is a trade-off", options=["--row", "all"])
+    record_rows(lock, "pause", "client crash")
+    assert_worse(with_lock(lock, ttl="1s"), "pause", "This is a trade-off", options=["--row=pause", "--row=client crash"])
     assert "client crash" in rows_that_are("better")
 
 
 def test_longer_ttl_does_not_hide_a_lost_protection():
     lock = {"servers": ONE_SERVER, "lock": {"ttl": "1s"}, "work": "15s"}
-    record(lock | {"abort_on_loss": True})
+    record_rows(lock | {"abort_on_loss": True}, "outage")
     assert_worse(with_lock(lock, ttl="5s"), "outage")
 
 
 def test_much_longer_ttl_fails():
-    record(FIXED_LEASE)
+    record_rows(FIXED_LEASE, "client crash")
     assert_worse(with_lock(FIXED_LEASE, ttl="30m"), "client crash")
 
 
 def test_much_longer_retry_delay_of_a_polling_lock_fails():
-    record(with_lock(FIXED_LEASE, wake="poll"))
+    record_rows(with_lock(FIXED_LEASE, wake="poll"), "no fault")
     assert_worse(with_lock(FIXED_LEASE, wake="poll", retry="5s"), "no fault")
 
 
@@ -87,7 +89,7 @@ def test_slower_failover_fails():
 
 
 def test_fencing_counter_that_can_be_lost_fails():
-    record(FENCED | {"abort_on_loss": True})
+    record_rows(FENCED | {"abort_on_loss": True}, "eviction")
     assert_worse(with_lock(FENCED, fencing_clock=False) | {"abort_on_loss": True}, "eviction")
 
 
@@ -114,7 +116,7 @@ def with_master(servers, **settings):
 @pytest.mark.parametrize("replicas", [2, 1])
 def test_waiting_for_one_replica_less_fails(servers, replicas):
     lock = {"servers": servers, "lock": {"ttl": "10s", "watchdog": False, "replicas": replicas}, "work": "8s"}
-    record(lock)
+    record_rows(lock, "failover", "split brain")
     write("mylock.json", with_lock(lock, replicas=replicas - 1))
     holdfast("test --row failover --row", "split brain", status=1)
     assert any(form["change"] == "worse" and not form["one_holder"]
@@ -122,8 +124,7 @@ def test_waiting_for_one_replica_less_fails(servers, replicas):
 
 
 def test_expiry_by_the_clients_wall_clock_fails():
-    record(PLAIN | {"work": "3s"})
-    assert table()["client clock"]["one_holder"]
+    record_rows(PLAIN | {"work": "3s"}, "client clock")
     assert_worse(with_lock(PLAIN, protocol="pxat-client-clock") | {"work": "3s"}, "client clock", "yes -> up to 6.9 s")
 
 
@@ -142,7 +143,7 @@ def test_redlock_on_fewer_servers_fails():
 @pytest.mark.parametrize("setting", [{"quorum": 3}, {"sentinels": 1}], ids=["quorum of 3", "one Sentinel"])
 def test_sentinels_that_need_the_masters_machine_fail(setting):
     lock = PLAIN | {"servers": SENTINEL}
-    record(lock)
+    record_rows(lock, "failover")
     assert_worse(lock | {"servers": with_master(SENTINEL, **setting)}, "failover", "-> until repaired",
                  "no replica has taken over", "Sentinel lacks s1")
 

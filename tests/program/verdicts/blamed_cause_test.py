@@ -7,6 +7,8 @@ from harness.locks import (THREE_MASTERS, assert_bug, assert_label, assert_separ
                            flawed, home_made, judge, protocol, run, search, turn, works)
 from harness.program import ANY_VERDICT, LOCKS, assert_golden, holdfast, read, read_json, write
 
+pytestmark = pytest.mark.fixes(False)
+
 
 def test_ttl_margin_is_a_note_that_hides_nothing():  # go-zero 1.3.1
     clients = {"A": turn(), "B": turn("200ms")}
@@ -89,6 +91,7 @@ def test_late_delete_belongs_to_the_caller_that_was_releasing():
     assert run({"protocol": "get-then-del"}, clients=clients, faults=LATE_DEL).bugs == {"deleted-by-non-owner"}
 
 
+@pytest.mark.fixes(True)
 def test_new_tokens_are_no_remedy_for_a_late_delete_without_a_token():
     clients = {"A": turn() + works("1.5s", "1.9s"), "C": turn("3.6s")}
     result = run({"protocol": "get-then-del"}, clients=clients, faults=LATE_DEL)
@@ -103,6 +106,7 @@ def test_failed_release_does_not_deny_an_earlier_fault_in_the_lease():
 
 
 @pytest.mark.long
+@pytest.mark.fixes(True)
 def test_acquire_that_reuses_its_old_key():
     result = search(driver("hard_to_explain", design="reuses_old_key"), "--faults error --max-faults 1")
     assert result.bugs == {"reused-old-key"}
@@ -113,6 +117,7 @@ def try_once(start, *steps):
     return [{"sleep": start}, {"acquire": "job", "on_failure": "skip"}, *steps, {"release": "job"}]
 
 
+@pytest.mark.fixes(True)
 def test_refused_acquire_is_no_watchdog():
     retry = {"acquire": "job", "wait": "10s", "on_failure": "retry"}
     result = run(driver("hard_to_explain", design="refusal_extends"),
@@ -122,6 +127,7 @@ def test_refused_acquire_is_no_watchdog():
 
 
 @pytest.mark.long
+@pytest.mark.fixes(True)
 def test_pool_of_tokens_gets_its_run_and_no_guess():
     result = judge("test --faults pause --max-faults 1", driver("hard_to_explain", design="token_pool") | {"permits": 2})
     assert (result.status, result.bugs) == (1, {"mutual-exclusion"})
@@ -135,6 +141,7 @@ def test_error_that_is_taken_for_success_has_its_own_cause():
                  r"\| return self.client.set\(")
 
 
+@pytest.mark.fixes(True)
 def test_command_after_the_harm_is_not_its_cause():
     result = run(home_made("ignores-failed-renewals", watchdog=True), clients={"A": works("9s"), "B": turn("1s")},
                  faults=[{"partition": ["A", "n1"], "at": "100ms", "for": "7s"}])
@@ -190,6 +197,7 @@ def test_release_that_does_not_wait_for_the_protected_code():
 
 @pytest.mark.parametrize("token", ["constant-token", ""])
 @pytest.mark.parametrize("rival", [turn(), {"process": "A", "steps": turn()}], ids=["two processes", "one process"])
+@pytest.mark.fixes(True)
 def test_acquire_that_looks_and_then_sets_is_told_to_use_nx(token, rival):
     result = run(driver("many_mistakes", watchdog=True, mistakes=f"look-then-set {token}"), clients={"A": turn(), "B": rival})
     assert_bug(result, "overwritten-by-non-owner", "Create the key only with SET NX")

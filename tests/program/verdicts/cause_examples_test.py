@@ -8,6 +8,8 @@ import vocabulary
 from harness.locks import DELETE, EXTEND, HELD, ONE_SERVER, RENEW, SET, driver, protocol, turn, works
 from harness.program import ANY_VERDICT, CATALOGUE, SCENARIOS, holdfast, read_json, write
 
+pytestmark = pytest.mark.fixes(False)
+
 RENEWS = {"renew": [RENEW], "every": "600ms"}
 
 

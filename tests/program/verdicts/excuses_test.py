@@ -5,6 +5,8 @@ from harness.locks import (SET, THREE_MASTERS, assert_bug, assert_label, assert_
                            explain, flawed, judge, plain, protocol, run, search, shared_state, turn, works)
 from harness.program import LOCKS, read_json
 
+pytestmark = pytest.mark.fixes(False)
+
 RENEWED = {"A": works("310s", "0s", "0s"), "B": turn("1s")}
 
 
@@ -104,6 +106,7 @@ def test_watchdog_that_is_only_late_is_a_weakness():
     assert (result.bugs, result.labels) == (set(), {"watchdog-gives-up"})
 
 
+@pytest.mark.fixes(True)
 def test_restart_excuses_a_lost_key_only_if_it_lost_data():
     clients = {"A": works("20s", "0s", "0s"), "B": turn("1s", "60s")}
     for persistence, limit in (("aof_always", "outage"), ("none", "restart")):

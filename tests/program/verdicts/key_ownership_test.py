@@ -1,7 +1,10 @@
 """Keys whose owner is uncertain, as after a cancelled acquire."""
 
+import pytest
 from harness.locks import THREE_MASTERS, assert_label, assert_passes, driver, flawed, run, turn, works
 from harness.program import LOCKS
+
+pytestmark = pytest.mark.fixes(False)
 
 CLIENTS = {"A": turn(), "B": turn("200ms") + [{"sleep": "1s"}]}
 

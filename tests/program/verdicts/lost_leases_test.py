@@ -2,8 +2,11 @@
 
 import os
 
+import pytest
 from harness.locks import HELD, plain, protocol, run, service, turn, works
 from harness.program import write
+
+pytestmark = pytest.mark.fixes(False)
 
 IF_FIELD = "return redis.call('HEXISTS', KEYS[1], ARGV[1]) == 1 and %s or 0"
 # A reentrant lock that counts its holds in a hash.

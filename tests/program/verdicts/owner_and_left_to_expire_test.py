@@ -3,6 +3,8 @@
 import pytest
 from harness.locks import run, search, service, turn
 
+pytestmark = pytest.mark.fixes(False)
+
 
 def assert_needs(variant, setting):
     """Expects a bug, and a whole search without one once the setting is declared."""

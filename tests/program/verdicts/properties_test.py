@@ -1,8 +1,11 @@
 """Each property has a lock that violates it, and a correct twin that passes the same scenario."""
 
 import vocabulary
+import pytest
 from harness.locks import EXTEND, SET, driver, protocol, run, turn, works
 from harness.program import CATALOGUE, read, read_json
+
+pytestmark = pytest.mark.fixes(False)
 
 LONG_PAUSE = {"pause": "A", "at": "100ms", "for": "3s"}
 

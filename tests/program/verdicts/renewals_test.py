@@ -7,6 +7,8 @@ from harness.locks import (EXTEND, THREE_MASTERS, assert_label, assert_separates
                            shared_state, turn, works)
 from harness.program import run_scenario
 
+pytestmark = pytest.mark.fixes(False)
+
 EXTENDS = {"repeat": 4, "steps": [{"work": "1s"}, {"extend": "job"}]}
 
 

@@ -4,6 +4,8 @@ import pytest
 from harness.locks import ONE_SERVER, run
 from harness.program import holdfast, write
 
+pytestmark = pytest.mark.fixes(False)
+
 # A and B both wait behind X. B is briefly paused, so that A is served first, and A then writes too late.
 QUEUED_STALE_WRITE = {
     "servers": ONE_SERVER,

@@ -8,6 +8,8 @@ import pytest
 from harness.locks import assert_bug, assert_label, assert_passes, assert_separates, driver, flawed, judge, plain, run, turn, works
 from harness.program import LOCKS, assert_golden, holdfast
 
+pytestmark = pytest.mark.fixes(False)
+
 
 def test_stall_that_ends_is_told_from_one_that_does_not():  # redlock-universal 0.8.2 and 0.8.5
     scenario = {"clients": {"A": turn() + turn("1s", "320s")}, "until": "330s",
@@ -120,10 +122,11 @@ def test_report_says_that_the_key_is_free_and_that_the_call_sent_nothing():
 
 
 @pytest.mark.parametrize("period, length", [("10m", "23.8 hours"), ("1h", "22.0 hours")])
+@pytest.mark.fixes(True)
 def test_callers_that_are_refused_for_a_day_are_not_safe(period, length):
     attempt = [{"sleep": period}, {"acquire": "job", "on_failure": "skip"}, {"work": "30s"}, {"release": "job"}]
     scenario = {"clients": {"A": works("30s"), "B": [{"repeat": 150, "steps": attempt}]}, "faults": [{"crash": "A", "at": "10s"}]}
-    blocked = run({"ttl": "24h", "watchdog": False}, **scenario)
+    blocked = run({"ttl": "24h", "watchdog": False}, seeds=5, **scenario)
     assert blocked.scenarios[0]["starved"] and length in blocked.text
     assert "ttl: 30s, watchdog: true" in blocked.scenarios[0]["remedy"]
     assert "starved" not in run({"ttl": "30s", "watchdog": True}, **scenario).scenarios[0]

@@ -24,7 +24,7 @@ git init --quiet "$work/laptop"
 mkdir "$work/laptop/src"
 cd "$work/laptop/src"
 holdfast new mylock --driver python >/dev/null
-exits_with 1 holdfast test --budget 60runs
+exits_with 1 holdfast test --budget 60runs --jobs 1
 grep '^BUG: deleted-by-non-owner' "$log"
 
 echo "== commit the finding, but no report"
@@ -46,4 +46,4 @@ exits_with 1 holdfast test src/mylock.findings/deleted-by-non-owner.json
 
 echo "== and for a lock that is never granted"
 sed -i 's/return my_lock.*/return contextlib.nullcontext(False)/' src/mylock.py
-exits_with 1 holdfast test --budget 3runs --set lock.ttl=5s
+exits_with 1 holdfast test --jobs 1 --budget 3runs --set lock.ttl=5s

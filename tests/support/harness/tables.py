@@ -1,10 +1,11 @@
 """Measures the table of the lock file mylock.json, and records its baseline."""
 
 import re
-from pathlib import Path
+import subprocess
 
 from harness.locks import ONE_SERVER
-from harness.program import holdfast, read, read_json, write
+from harness.program import BUILD, holdfast, read_json, write
+from harness.shared import shared
 
 # The built-in lock on Sentinel. This is text, so that a test can edit it as a pull request would.
 PROTECTED = """{
@@ -25,8 +26,6 @@ PLAIN = {"servers": ONE_SERVER, "lock": {"protocol": "set-nx-px", "ttl": "10s"}}
 FENCED = {"servers": ONE_SERVER, "lock": {"ttl": "2s", "fencing": True}}
 BASELINE = "mylock.baseline.json"
 
-_recordings = {}
-
 
 def with_lock(file, **settings):
     return file | {"lock": file["lock"] | settings}
@@ -34,16 +33,14 @@ def with_lock(file, **settings):
 
 def record(lock):
     """Writes the lock file and runs `test --update`. Tests whose folders have the same files share one search."""
-    def files():
-        return frozenset((file, read(file)) for file in Path().rglob("*") if file.is_file())
-
     write("mylock.json", lock)
-    if (before := files()) not in _recordings:
-        _recordings[before] = holdfast("test mylock.json --update"), files()
-    result, after = _recordings[before]
-    for file, content in after:
-        write(file, content)
-    return result
+    return shared("test mylock.json --update --jobs=1", HOLDFAST_COUNT_WORK="1", HOLDFAST_SKIP_FIXES="1")
+
+
+def record_rows(lock, *rows):
+    """Writes the lock file, and a baseline with only these rows. That takes a fraction of the time of record()."""
+    write("mylock.json", lock)
+    write(BASELINE, subprocess.check_output([BUILD / "tests/holdfast_record_rows", "mylock.json", *rows], text=True))
 
 
 def table(search=0):
@@ -58,7 +55,7 @@ def rows_that_are(change):
 def measure(lock, row, status=0):
     """Measures only this row of the lock file, and returns it."""
     write("mylock.json", lock)
-    holdfast("test mylock.json --row", row, status=status)
+    holdfast("test mylock.json --jobs=1 --row", row, status=status)  # Each job would start its own drivers.
     return table()[row]
 
 
