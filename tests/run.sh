@@ -4,41 +4,43 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 source scenarios/package/packages.sh
 source tests/support/logs.sh
+source tests/support/parts.sh
 PATH=$PWD/tests/support/system_python:$PATH
 
 # Each stage has one or more parts. The function part_NAME runs a part.
-all_stages=(fast format long sanitizers lint servers drivers search package systems analyzer)
+all_stages=(source fast long sanitizers lint servers drivers search package systems analyzer)
 declare -A parts_of=(
+  [source]='format scripts tidy'
   [fast]=fast
-  [format]=format
   [long]='mutants long'
   [sanitizers]='sanitizers fuzz'
-  [lint]='ci builds scripts tidy'
+  [lint]='ci builds tidy_all'
   [servers]='versions fidelity alternatives'
   [drivers]=drivers
-  [search]='applications benchmark'
+  [search]='applications benchmark fixes'
   [package]='deb archive container'
-  [systems]='slurm arm64 readme'
+  [systems]='slurm arm64 debian12 debian13'
   [analyzer]=analyzer
 )
 # The parts that guard a release. All parts run weekly. .github/CONTRIBUTING.md gives the reasons.
-release_parts=(format fast scripts tidy mutants long sanitizers drivers versions deb archive container readme)
+release_parts=(format scripts fast tidy_all mutants long sanitizers drivers versions deb archive container debian12 debian13)
 
 usage() {
   cat <<'TEXT'
 usage: tests/run.sh [STAGE...] [--filter REGEX|PART]
 
   STAGE         PART          WHAT IT RUNS
+  --source      format        clang-format
+                scripts       the linters and mypy
+                tidy          clang-tidy, on the files that have changed since they last passed
   --fast                      unit tests, simulated tests and short live tests (the default)
-  --format                    clang-format
   --long        mutants       the mutants of the lock library
                 long          the live catalogue, soak, third-party clients and other slow tests
   --sanitizers  sanitizers    ASan, UBSan and TSan; TLS; equal fingerprints with GCC and clang
                 fuzz          each libFuzzer target for ten seconds
   --lint        ci            actionlint, and the shell steps of the GitHub workflows (needs micromamba)
                 builds        the benchmarks compile, and so does each source file by itself (needs micromamba)
-                scripts       the linters and mypy, on the scripts that 0.9.0 did not have (needs the Git history)
-                tidy          clang-tidy
+                tidy_all      clang-tidy, on all files
   --servers     versions      the live catalogue and the command fuzzer on Redis 8 and Valkey 9 (needs micromamba)
                 fidelity      generated failures, simulated and on Redis 7.0, Redis 8 and Valkey 9 (needs micromamba);
                               HOLDFAST_SCENARIOS="1 100" selects them
@@ -46,19 +48,21 @@ usage: tests/run.sh [STAGE...] [--filter REGEX|PART]
   --drivers                   the hosts of all languages, and real lock libraries (needs Go and micromamba)
   --search      applications  small applications, the examples, and public reports about job frameworks (needs Go)
                 benchmark     the scenarios of real bugs in published libraries, and planted bugs (needs Go and Rust)
+                fixes         the fast tests that usually skip the search for fixes, with that search
   --package     deb           the Debian package, as an ordinary user in a clean Debian 12 root (needs root or sudo)
                 archive       the archive, the wheel and the npm package, in clean Debian 12 roots (needs root or sudo)
                 container     the container image, built and run by Buildah (needs root or sudo)
   --systems     slurm         sharded commands on a private Slurm cluster (needs root or sudo)
                 arm64         the simulation runtime and one library per language on emulated arm64 (needs Go)
-                readme        the README's commands on a clone, in clean Debian 12 and 13 roots (needs root or sudo)
+                debian12      the README's commands on a clone, in a clean Debian 12 root (needs root or sudo)
+                debian13      the same for Debian 13
   --analyzer                  clang's static analyzer
-  --release                   the parts that guard a release, with a table of their results
+  --release                   the parts that guard a release, except those that have passed for this commit
   --all                       all of the above
 
---filter PART runs only that part of a stage, as in --lint --filter tidy.
+--filter PART runs only that part of a stage, as in --source --filter tidy.
 --filter REGEX runs only the tests whose name matches, as in --filter 'reports: Contract' or --filter suite/baseline.
-HOLDFAST_DEBIAN=12 or 13 selects the release of the clean roots.
+HOLDFAST_DEBIAN=13 selects another release for the clean roots of --package.
 TEXT
 }
 
@@ -69,7 +73,7 @@ build() {  # preset, targets...
   [ -e "build/$1/CMakeCache.txt" ] || options+=(-DHOLDFAST_WERROR=ON)
   quietly cmake --preset "$1" "${options[@]}"
   local log=build/$1/build.log
-  with_progress "build steps" "$log" cmake --build --preset "$1" --parallel "$(build_jobs)" --target "${@:2}" ||
+  with_progress "build steps" "$log" cmake --build --preset "$1" --parallel "$(build_jobs)" --target "${@:2}" -- -k 0 ||
     { cat "$log" >&2; return 1; }
 }
 
@@ -96,6 +100,8 @@ run_filtered() {  # ctest label, pytest markers
 
 part_fast() {
   build release holdfast_fast_tests
+  # A driver may not write Python's cache, so each of thousands of processes would compile its host again.
+  python3 -m compileall -q scenarios/drivers/python/holdfast_driver
   local fast='not (long or drivers or applications)' status=0
   [ "${#filter[@]}" -eq 0 ] || { run_filtered 'unit|live|threads' "$fast"; return; }
   quietly ctest --test-dir build/release --show-only  # Two ctests must not discover the tests at once.
@@ -122,7 +128,7 @@ part_format() {
 }
 
 part_long() {
-  install_missing make chromium python3-psycopg2
+  install_missing make chromium python3-psycopg2 clang-tidy-19
   install_without_service postgresql postgresql
   command -v node >/dev/null || install_missing nodejs
   command -v npm >/dev/null || install_missing npm
@@ -211,7 +217,7 @@ part_drivers() {
   bash scenarios/drivers/install.sh
   bash tests/drivers/install.sh
   bash tests/drivers/hosts/run.sh
-  build release holdfast holdfast_drivers_test
+  build release holdfast holdfast_drivers_test holdfast_record_rows
   [ "${#filter[@]}" -eq 0 ] || { run_filtered drivers drivers; return; }
   local status=0
   run_pytest drivers drivers || status=1
@@ -237,6 +243,11 @@ part_benchmark() {
   tests/bug_benchmark/run.py --live --group current
 }
 
+part_fixes() {
+  build release holdfast holdfast_record_rows
+  run_pytest fixes 'fixes and not (long or drivers or applications)' --all-fixes
+}
+
 part_alternatives() {
   bash scenarios/drivers/servers/install.sh
   bash scenarios/drivers/install.sh node python java
@@ -245,9 +256,15 @@ part_alternatives() {
   bash tests/scenarios/backends/alternatives_test.sh build/release/holdfast "${HOLDFAST_REPEAT:-1}"
 }
 
+clang_tidy() {
+  install_missing clang-tidy-19 libbenchmark-dev
+  python3 -B tests/project/lint/clang_tidy.py "$@"
+}
+
 part_scripts() { bash tests/project/lint/scripts.sh; }
-part_tidy() { bash tests/project/lint/clang_tidy.sh; }
-part_analyzer() { bash tests/project/lint/clang_tidy.sh --analyzer; }
+part_tidy() { clang_tidy; }
+part_tidy_all() { clang_tidy --all; }
+part_analyzer() { clang_tidy --analyzer; }
 part_fuzz() { bash tests/fuzz/run.sh 10; }
 
 part_arm64() {
@@ -268,34 +285,32 @@ part_ci() {
   /usr/bin/python3 -B tests/project/ci/workflows_test.py build/release "$prefix/bin/actionlint"
 }
 
-in_clean_roots() {  # default Debian releases, check...
-  local release
-  for release in ${HOLDFAST_DEBIAN:-$1}; do
-    bash tests/project/package/clean_root.sh "$release" "${@:2}"
-  done
-}
+in_clean_root() { bash tests/project/package/clean_root.sh "${HOLDFAST_DEBIAN:-12}" "$@"; }  # check...
 
 part_deb() {
   install_missing dpkg-dev file
   build release holdfast
   rm -f build/release/holdfast_*.deb
   quietly cpack --config build/release/CPackConfig.cmake
-  in_clean_roots 12 package build/release/holdfast_*.deb
+  in_clean_root package build/release/holdfast_*.deb
 }
 
 part_archive() {
   build release holdfast
   local files file
   files=$(bash scenarios/package/archive.sh build/release build/archive)
-  for file in $files; do in_clean_roots 12 archive "$file"; done
+  for file in $files; do in_clean_root archive "$file"; done
 }
 
-part_container() { in_clean_roots 12 container; }
+part_container() { in_clean_root container; }
 
-part_readme() {
-  in_clean_roots '12 13' apt
-  in_clean_roots '12 13' readme
+follow_readme() {  # Debian release
+  bash tests/project/package/clean_root.sh "$1" apt
+  bash tests/project/package/clean_root.sh "$1" readme
 }
+
+part_debian12() { follow_readme 12; }
+part_debian13() { follow_readme 13; }
 
 part_builds() {
   install_missing libbenchmark-dev libns3-dev
@@ -319,7 +334,7 @@ reject() {  # message
   exit 2
 }
 
-stages=() parts=() pattern=
+stages=() parts=() pattern='' resumes=false
 while [ $# -gt 0 ]; do
   option=$1
   shift
@@ -329,7 +344,7 @@ while [ $# -gt 0 ]; do
   elif [ "$option" = --all ]; then
     stages+=("${all_stages[@]}")
   elif [ "$option" = --release ]; then
-    parts=("${release_parts[@]}")
+    parts=("${release_parts[@]}") resumes=true
   elif [[ $option == --?* && ${parts_of[${option#--}]-} ]]; then
     stages+=("${option#--}")
   elif [ "$option" = --help ]; then
@@ -352,7 +367,7 @@ if [ "${#parts[@]}" -gt 1 ] && printf '%s\n' "${parts[@]}" | grep -xF -- "$patte
   parts=("$pattern")
 elif [ -n "$pattern" ]; then
   # The other parts cannot select tests by name. With a filter, the part `long` includes the mutants.
-  mapfile -t parts < <(printf '%s\n' "${parts[@]}" | grep -xE 'fast|format|long|sanitizers|drivers|applications')
+  mapfile -t parts < <(printf '%s\n' "${parts[@]}" | grep -xE 'fast|long|sanitizers|drivers|applications')
   [ "${#parts[@]}" -gt 0 ] || reject "--filter $pattern selects nothing; name a part of the stage"
   filter=(-R "$pattern")
 fi
@@ -361,19 +376,8 @@ fi
 install_missing $program_packages git iproute2 openssl libgtest-dev libgmock-dev prometheus-cpp-dev \
   python3-jsonschema python3-redis python3-pytest{,-xdist,-timeout,-rerunfailures} procps
 install_without_service nutcracker nutcracker
-failed=() results=()
-set +e  # A failure ends only its own part. Bash would ignore `set -e` on the left side of `||`.
-for part in "${parts[@]}"; do
-  echo "== $part"
-  started=$SECONDS commit=$(git describe --always --dirty 2>/dev/null || echo unknown) result=passed
-  (set -e; "part_$part")
-  status=$?
-  [ "$status" -eq 0 ] || { failed+=("$part"); result=FAILED; }
-  results+=("$(printf '%-13s %-15s %-7s %3d min' "$part" "$commit" "$result" $(((SECONDS - started + 30) / 60)))")
-done
-[ "${#parts[@]}" -lt 3 ] || printf '%s\n' "${results[@]}"
-if [ "${#failed[@]}" -gt 0 ]; then
-  echo "FAILED in $SECONDS s: ${failed[*]}"
-  exit 1
-fi
-echo "passed in $SECONDS s: ${parts[*]}"
+
+# A part that runs only some of its tests, or on another system, is not remembered.
+records=build/passed
+[ "${#filter[@]}" -eq 0 ] && [ -z "${HOLDFAST_DEBIAN-}${PYTEST_ADDOPTS-}${HOLDFAST_UPDATE_GOLDEN+set}" ] || records=
+run_parts "$records" "$resumes" "${parts[@]}"

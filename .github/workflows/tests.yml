@@ -23,7 +23,7 @@ jobs:
       options: --init --cap-add SYS_PTRACE # The simulation runtime traces drivers.
     steps:
       - uses: actions/checkout@v7
-      - run: bash tests/run.sh --format --fast
+      - run: bash tests/run.sh
       - uses: ./.github/actions/run
         with:
           command: run
@@ -43,11 +43,8 @@ jobs:
       image: buildpack-deps:bookworm-scm
     steps:
       - uses: actions/checkout@v7
-        with:
-          fetch-depth: 0 # The history tells which scripts are new.
       - run: git config --global --add safe.directory "$PWD"
-      - run: bash tests/run.sh --lint --filter scripts
-      - run: bash tests/run.sh --lint --filter tidy
+      - run: bash tests/run.sh --source
 
   # Puts known bugs into the lock library, and checks that the catalogue's scenarios detect each.
   mutants:

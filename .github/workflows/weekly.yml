@@ -20,9 +20,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [fast, format, long, sanitizers, lint, servers, drivers, search, package, systems, analyzer]
+        stage: [source, fast, long, sanitizers, lint, servers, drivers, search, package, systems, analyzer]
     runs-on: ubuntu-latest
-    timeout-minutes: 360 # GitHub's limit. A stage has up to three parts, which run one after another.
+    timeout-minutes: 360 # GitHub's limit. A stage has up to four parts, which run one after another.
     container:
       image: buildpack-deps:bookworm-scm
       options: --init --privileged # Some stages create namespaces.

@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
-# Lints each script that release 0.9.0 did not have, and checks the types of such Python outside tests/.
-# Needs the history of the repository.
+# Lints each script that .ci/unchecked.txt does not list, and checks the types of such Python outside tests/.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 source scenarios/package/packages.sh
-release=fbb310a1
 
-new_files=$(git diff --name-only --diff-filter=A "$release" && git ls-files --others --exclude-standard)
+new_files=$(git -c core.quotePath=off ls-files --cached --others --exclude-standard |
+  grep -vxFf .ci/unchecked.txt -f <(git -c core.quotePath=off ls-files --deleted))
 status=0
 
 # usage: check PATTERN INSTALL COMMAND...

@@ -8,11 +8,14 @@
 #   readme            the README's commands in a clone, in a root that has only git; then the installed program
 #   container         the container image, with the root as its base
 #
-# The base system is cached in $HOLDFAST_ROOT_CACHE (default: build/clean-root).
+# The base system is cached in $HOLDFAST_ROOT_CACHE (default: build/clean-root). `container` and `readme` would both
+# compile the program in /source with the same compiler and flags. So `container` leaves its build in that folder too,
+# and `readme` starts from it if the commit is the same.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 project=${here%/tests/*}
 source "$project/scenarios/package/packages.sh"
+source "$project/tests/support/parts.sh"
 release=${1:-} check=${2:-} file=${3:-}
 case $release in
   12) suite=bookworm ;;
@@ -67,6 +70,8 @@ else
 fi
 cp --remove-destination /etc/hosts /etc/resolv.conf "$root/etc"
 install='apt-get update; apt-get install -y --no-install-recommends'
+commit=$(cd "$project" && clean_commit)
+image_build=$cache/build-$suite-$commit
 
 if [ "$check" = package ]; then
   install -m 644 "$file" "$root/tmp/holdfast.deb"
@@ -83,7 +88,10 @@ elif [ "$check" = archive ]; then
   install -D -m 644 "$trusted" "$root$trusted"
   in_root "su - user -c 'NODE_EXTRA_CA_CERTS=$trusted bash /tmp/archive_test.sh /tmp/${file##*/}'"
 elif [ "$check" = container ]; then
+  rm -rf "$cache/build-$suite-"*
+  mkdir "$work/build"
   isolated --mount-proc bash "$here/container_test.sh" "$root" "$work"
+  [ -z "$commit" ] || mv "$work/build" "$image_build"
 elif [ "$check" = apt ]; then
   cp "$here/apt_test.sh" "$project/scenarios/package/packages.sh" "$root/tmp"
   in_root 'rm -r /var/lib/apt/lists/*; bash /tmp/apt_test.sh /tmp/packages.sh'
@@ -93,10 +101,15 @@ else
   git -c safe.directory="$project" -C "$project" ls-files -z --cached --others --exclude-standard |
     tar -C "$project" --null --ignore-failed-read -T - -c | tar -C "$root/root/origin" --no-same-owner -x
   quietly in_root 'cd /root/origin; git init; git add .; git -c user.name=test -c user.email= commit -m Snapshot
-    git clone file:///root/origin /root/holdfast'
+    git clone file:///root/origin /source'
+  if [ -d "$image_build" ]; then
+    echo "starting from the container's build of this commit"
+    find "$root/source" -exec touch --no-dereference --date=2000-01-01 {} +  # Older than what was built from them.
+    cp -a "$image_build" "$root/source/build"
+  fi
   commands=$(awk '/^```$/ { on = 0 } on; /^```sh$/ { on = 1 }' "$project/README.md")
-  in_root "cd /root/holdfast; set -x; ${commands:?README.md has no sh block}"
+  in_root "cd /source; set -x; ${commands:?README.md has no sh block}"
   cp "$here/installed_test.sh" "$root/tmp"
-  in_root 'rm -r /root/origin /root/holdfast; bash /tmp/installed_test.sh /root/.local'
+  in_root 'rm -r /root/origin /source; bash /tmp/installed_test.sh /root/.local'
 fi
 echo "passed in a clean Debian $release root: $check${file:+ ${file##*/}}"

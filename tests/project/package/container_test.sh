@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # usage: container_test.sh ROOT WORK
 # Builds the container image on the Debian root ROOT, and uses it as scenarios/docs/install.md says.
-# Buildah needs no container engine for that. It keeps its images in the folder WORK.
+# Buildah needs no container engine for that. It keeps its images in the folder WORK, and compiles in WORK/build.
 set -Eeuo pipefail
 trap 'echo "failed in line $LINENO: $BASH_COMMAND" >&2' ERR
 checkout=$(cd "$(dirname "$0")/../../.." && pwd)
@@ -18,7 +18,8 @@ base=$(buildah from scratch)
 quietly buildah add "$base" "$root" /
 buildah config --env PIP_CERT=/etc/host.crt --env PATH=/usr/sbin:/usr/bin:/sbin:/bin "$base"
 quietly buildah commit --rm "$base" base
-quietly buildah bud --build-arg BASE=localhost/base -t holdfast -f "$checkout/scenarios/package/Containerfile" "$checkout"
+quietly buildah bud --build-arg BASE=localhost/base -v "$work/build:/source/build" -t holdfast \
+  -f "$checkout/scenarios/package/Containerfile" "$checkout"
 
 echo "== a scenario runs in both worlds"
 mkdir "$work/project"
