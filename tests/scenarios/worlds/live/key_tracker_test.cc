@@ -293,11 +293,37 @@ TEST_F(KeyTrackerTest, LateMonitorLineNeverMovesAWritePastItsReply) {
 TEST_F(KeyTrackerTest, WritesKeepTheOrderOfMonitorOnAFrozenClock) {
   set_clock(1s, 0s, kFrozen);
   request(2s, {"SET", "lock", "ta"}, 10ms);
-  request(2001ms, {"SET", "lock", "tb"}, 10ms);
-  std::swap(lines_[0].arguments, lines_[1].arguments);
+  std::swap(connections_[{1, Instant()}].requests, connections_[{2, Instant()}].requests);
+  lines_[0].client = "host:2";
+  request(2001ms, {"SET", "lock", "tb"}, 9ms);
+  std::swap(lines_[0], lines_[1]);  // The server runs B's earlier request later.
   const Words words = events_until(3s);
   EXPECT_EQ(words.at(0), "set A tb @2000");
-  EXPECT_EQ(words.at(2), "set A ta @2000");
+  EXPECT_EQ(words.at(2), "set B ta @2000");
+}
+
+TEST_F(KeyTrackerTest, RepeatedRequestOnAFrozenClockIsAGapOnlyIfItsLineComesAfterTheNextOne) {
+  set_clock(1s, 0s, kFrozen);
+  request(2000ms, {"SET", "lock", "ta"}, 1ms);
+  request(2010ms, {"DEL", "lock"}, 1ms);
+  request(2020ms, {"SET", "lock", "ta"}, 1ms);
+  const Words words = events_until(3s);
+  EXPECT_EQ(words.at(0), "set A ta @1999");
+  EXPECT_EQ(words.at(4), "set A ta @2019");
+  EXPECT_TRUE(history_.setup.evidence.server_keys);
+
+  for (MonitorLine& line : lines_) line.arrived = Instant(2021ms);
+  events_until(3s);
+  EXPECT_FALSE(history_.setup.evidence.server_keys);
+}
+
+TEST_F(KeyTrackerTest, LateLinesOfRepeatedRequestsAreTimedByARunningClock) {
+  request(2000ms, {"SET", "lock", "ta"}, 30ms);
+  request(2020ms, {"SET", "lock", "ta"}, 10ms);
+  const Words words = events_until(3s);
+  EXPECT_EQ(words.at(0), "set A ta @2000");
+  EXPECT_EQ(words.at(2), "set A ta @2020");
+  EXPECT_TRUE(history_.setup.evidence.server_keys);
 }
 
 TEST_F(KeyTrackerTest, WriteWithoutRequestOnAFrozenClockIsAGap) {

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <ranges>
 #include <set>
 
 #include "scenarios/src/model/text/duration.h"
@@ -196,16 +195,16 @@ bool KeyTracker::has_changed_a_key() const {
   return std::ranges::any_of(accessed_, [](const auto& key) { return key.second; });
 }
 
-// Finds the client and the connection of a command. Returns its request, which is the latest equal
-// one that the proxy had forwarded on the port's latest connection, or null.
-const ForwardedRequest* KeyTracker::identify_sender(const MonitorLine& line) {
+// Finds the client and the connection of a command. Returns the requests of which it can be one,
+// oldest first: the equal ones that the proxy had forwarded since that of the previous command.
+KeyTracker::Requests KeyTracker::identify_sender(const MonitorLine& line) {
   // The address is "127.0.0.1:5000".
   const std::string port = line.client.substr(line.client.rfind(':') + 1);
   port_ = model::parse_number<std::uint16_t>(port).value_or(0);
   const auto connection = source_.connections.lower_bound({port_, line.arrived});
   const bool found = connection != source_.connections.end() && connection->first.first == port_;
   actor_ = found ? connection->second.client : 0;
-  if (actor_ == 0) return nullptr;
+  if (actor_ == 0) return {};
 
   // A request that never matches, such as an encrypted one, must not make the search quadratic.
   constexpr std::ptrdiff_t kMaxQueued = 1000;
@@ -216,27 +215,38 @@ const ForwardedRequest* KeyTracker::identify_sender(const MonitorLine& line) {
   const auto& requests = connection->second.requests;
   const auto later =
       std::ranges::upper_bound(requests, line.arrived, {}, &ForwardedRequest::forwarded);
-  const auto earlier = std::ranges::subrange(requests.begin(), later) | std::views::reverse;
-  for (const ForwardedRequest& request : earlier | std::views::take(kMaxQueued)) {
-    if (request.bytes == bytes) return &request;
+  const std::ptrdiff_t end = later - requests.begin();
+  std::ptrdiff_t& next = next_requests_[connection->first];
+
+  // MONITOR omits a request that the server rejects, so only the first equal one is surely used up.
+  Requests equal;
+  for (std::ptrdiff_t i = std::max(next, end - kMaxQueued); i < end; ++i) {
+    const ForwardedRequest& request = requests.begin()[i];
+    if (request.bytes != bytes) continue;
+    if (equal.empty()) next = i + 1;
+    equal.push_back(&request);
   }
-  return nullptr;
+  return equal;
 }
 
-// Finds when the command was sent and when it ran. Returns false if it may have run much earlier
-// than `at_`, because neither its timestamp nor its request tells.
+// Finds when the command was sent and when it ran. Returns false if neither its timestamp nor its
+// request tells, so that `at_` may be on the wrong side of a client's event.
 //
 // The time at which a MONITOR line arrives is only an upper bound: on a busy host, the client can
 // have its reply by then. So a command gets the earliest time that fits its request.
-bool KeyTracker::find_times(const MonitorLine& line, const ForwardedRequest* request) {
+bool KeyTracker::find_times(const MonitorLine& line, const Requests& requests) {
   const auto by_clock = source_.times.host_times(line.server_time, {Instant(), line.arrived});
   at_ = by_clock ? by_clock->latest : line.arrived;
-  sent_ = request != nullptr ? std::min(request->sent, at_) : at_;
-  if (request == nullptr || request->forwarded > at_) return by_clock && by_clock->earliest == at_;
+  bool is_timed = by_clock && by_clock->earliest == at_;
 
-  const TimeRange possible{request->forwarded, at_};
-  at_ = source_.times.host_times(line.server_time, possible).value_or(possible).earliest;
-  return true;
+  if (!requests.empty() && requests.front()->forwarded <= at_) {
+    const TimeRange possible{requests.front()->forwarded, at_};
+    const TimeRange ran = source_.times.host_times(line.server_time, possible).value_or(possible);
+    at_ = ran.earliest;
+    is_timed = requests.size() == 1 || ran.earliest == ran.latest;
+  }
+  sent_ = requests.empty() ? at_ : std::min(requests.back()->sent, at_);
+  return is_timed;
 }
 
 // Records the current command for explanations. Any further lines are the calls of its script.

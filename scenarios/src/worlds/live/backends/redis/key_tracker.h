@@ -72,8 +72,10 @@ class KeyTracker {
     Instant since;  // The last time at which the key was known to exist.
   };
 
-  const ForwardedRequest* identify_sender(const MonitorLine& line);
-  bool find_times(const MonitorLine& line, const ForwardedRequest* request);
+  using Requests = std::vector<const ForwardedRequest*>;
+
+  Requests identify_sender(const MonitorLine& line);
+  bool find_times(const MonitorLine& line, const Requests& requests);
   bool has_changed_a_key() const;
   void record_command(std::span<const MonitorLine> lines);
   void load(const KeySnapshot& snapshot);
@@ -92,9 +94,11 @@ class KeyTracker {
   sim::ScriptSources scripts_;
   std::map<Name, Key> keys_;     // The unexpired keys.
   bool needs_snapshot_ = false;  // The mirror could not decode the payload of a RESTORE.
+  // For each connection, the index of the first request that may not have appeared in MONITOR yet.
+  std::map<ConnectionId, std::ptrdiff_t> next_requests_;
   struct {
     Instant at{};
-    bool is_timed = true;  // Otherwise `at` is only an upper bound.
+    bool is_timed = true;  // See find_times().
   } last_change_;          // The latest command that changed a lock key.
   // The current command or script: its sender, its time, and whether it changed each of its keys.
   history::ActorId actor_ = 0;
