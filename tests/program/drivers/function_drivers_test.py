@@ -48,6 +48,8 @@ CORRECT = [
     ("py", "async def hold(key, job):\n async with async_waiting(key): await job()"),
     long_py("hold = waiting"),
     long_py("hold = Guard"),
+    long_py("def hold(key):\n guard = Guard(key)\n"
+            " return type('Bound', (), {'__enter__': guard.__enter__, '__exit__': guard.__exit__})()"),
     long_py("hold = async_waiting"),
     long_py("def hold(key): return client.lock(key, timeout=2)"),
     long_py("def hold(key): return client.lock(key, timeout=2, blocking_timeout=0)"),  # It raises if the lock is taken.
