@@ -22,8 +22,8 @@ declare -A parts_of=(
   [systems]='slurm arm64 debian12 debian13'
   [analyzer]=analyzer
 )
-# The parts that guard a release. All parts run weekly. .github/CONTRIBUTING.md gives the reasons.
-release_parts=(format scripts fast tidy_all mutants long sanitizers drivers versions deb archive container debian12 debian13)
+# The parts that guard a release. All parts run weekly.
+release_parts=(format scripts fast tidy_all mutants long fixes sanitizers drivers versions deb archive container debian12 debian13)
 
 usage() {
   cat <<'TEXT'
@@ -40,7 +40,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX|PART]
                 fuzz          each libFuzzer target for ten seconds
   --lint        ci            actionlint, and the shell steps of the GitHub workflows (needs micromamba)
                 builds        the benchmarks compile, and so does each source file by itself (needs micromamba)
-                tidy_all      clang-tidy, on all files
+                tidy_all      clang-tidy, also on the unchanged files
   --servers     versions      the live catalogue and the command fuzzer on Redis 8 and Valkey 9 (needs micromamba)
                 fidelity      generated failures, simulated and on Redis 7.0, Redis 8 and Valkey 9 (needs micromamba);
                               HOLDFAST_SCENARIOS="1 100" selects them
@@ -379,5 +379,5 @@ install_without_service nutcracker nutcracker
 
 # A part that runs only some of its tests, or on another system, is not remembered.
 records=build/passed
-[ "${#filter[@]}" -eq 0 ] && [ -z "${HOLDFAST_DEBIAN-}${PYTEST_ADDOPTS-}${HOLDFAST_UPDATE_GOLDEN+set}" ] || records=
+[ "${#filter[@]}" -eq 0 ] && [ -z "${HOLDFAST_DEBIAN-}${HOLDFAST_DRIVER_SEEDS-}${PYTEST_ADDOPTS-}${HOLDFAST_UPDATE_GOLDEN+set}" ] || records=
 run_parts "$records" "$resumes" "${parts[@]}"

@@ -119,6 +119,7 @@ def main():
     parser.add_argument("--analyzer", action="store_true", help="like --all, with the slow checks of the static analyzer")
     arguments = parser.parse_args()
     is_full_pass = arguments.all or arguments.analyzer
+    os.environ["PWD"] = os.getcwd()  # Through a symbolic link, CMake would give the headers other paths.
 
     files, unchecked = project_files(), set(UNCHECKED.read_text().splitlines())
     entries = {file: entry(file) for file in [SETTINGS, *files] if file not in unchecked}
@@ -138,7 +139,7 @@ def main():
         if not all(list(pool.map(check, range(len(units)), units, [options] * len(units)))):
             sys.exit("clang-tidy: see the findings above")
 
-    print(f"clang-tidy: no findings in {len(set(changed) - {SETTINGS})} of {len(entries) - 1} files")
+    print(f"clang-tidy: checked {len(set(changed) - {SETTINGS})} of {len(entries) - 1} files, without a finding")
     record = "".join(f"{line}\n" for line in entries.values())
     if not is_full_pass and record != PASSED.read_text():
         PASSED.write_text(record)

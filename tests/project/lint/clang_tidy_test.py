@@ -1,5 +1,6 @@
 """clang_tidy.py checks every changed file, in a small project that has no Git history."""
 
+import os
 import re
 import shutil
 import subprocess
@@ -42,7 +43,7 @@ def project(isolation):
     for name, text in (FILES | {"lib/old.cc": FINDING, ".ci/unchecked.txt": "lib/old.cc\n", ".ci/tidy-passed.txt": ""}).items():
         write(name, text)
     subprocess.run(["git", "init", "-q"], check=True)
-    assert "no findings in 9 of 9 files" in tidy()[2]
+    assert "checked 9 of 9 files" in tidy()[2]
 
 
 @pytest.mark.parametrize("file", [*FILES, "lib/new.cc", "lib/new.h"])
@@ -50,8 +51,16 @@ def test_finding_in_a_changed_file_is_reported_until_it_is_fixed(file):
     write(file, FILES.get(file, "") + FINDING)
     assert tidy()[:2] == tidy()[:2] == (1, {file})
     write(file, read(file).replace("0;", "nullptr;"))
-    assert "no findings in 1 of" in tidy()[2]
-    assert "no findings in 0 of" in tidy()[2]
+    assert "checked 1 of" in tidy()[2]
+    assert "checked 0 of" in tidy()[2]
+
+
+def test_finding_in_a_header_is_reported_in_a_checkout_behind_a_symbolic_link():
+    shutil.rmtree("build")
+    os.symlink("work", "../link")
+    os.environ["PWD"] = os.path.abspath("../link")
+    write("lib/inner.h", FILES["lib/inner.h"] + FINDING)
+    assert tidy()[:2] == (1, {"lib/inner.h"})
 
 
 def test_findings_of_all_units_are_reported():

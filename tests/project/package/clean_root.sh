@@ -91,6 +91,7 @@ elif [ "$check" = container ]; then
   rm -rf "$cache/build-$suite-"*
   mkdir "$work/build"
   isolated --mount-proc bash "$here/container_test.sh" "$root" "$work"
+  chown -R --reference="$cache" "$work/build"  # So that the user can delete it.
   [ -z "$commit" ] || mv "$work/build" "$image_build"
 elif [ "$check" = apt ]; then
   cp "$here/apt_test.sh" "$project/scenarios/package/packages.sh" "$root/tmp"
@@ -105,7 +106,7 @@ else
   if [ -d "$image_build" ]; then
     echo "starting from the container's build of this commit"
     find "$root/source" -exec touch --no-dereference --date=2000-01-01 {} +  # Older than what was built from them.
-    cp -a "$image_build" "$root/source/build"
+    cp -a --no-preserve=ownership "$image_build" "$root/source/build"
   fi
   commands=$(awk '/^```$/ { on = 0 } on; /^```sh$/ { on = 1 }' "$project/README.md")
   in_root "cd /source; set -x; ${commands:?README.md has no sh block}"
