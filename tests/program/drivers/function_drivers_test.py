@@ -14,6 +14,7 @@ CONTENTION = {"clients": {"A": turn(), "B": [{"sleep": "100ms"}, {"acquire": "jo
 THROWS = {"clients": {"A": [{"acquire": "job"}, {"work": "100ms"}, {"release": "job", "throws": True}], "B": turn("1s")},
           "requires": ["A released", "B released"]}
 PYTHON = "from project_locks import *\nfrom holdfast_driver import Description\n"
+TRYING_CLASS = "class hold(Guard):\n def __exit__(self, *error): self.lock.owned() and self.lock.release()\n"
 JAVASCRIPT = """const { randomUUID } = require("node:crypto");
 const redis = new (require("ioredis"))(process.env.REDIS_URL).on("error", () => {});
 const take = async (key, token = randomUUID()) => (await redis.set(key, token, "PX", 2000, "NX")) && token;
@@ -48,8 +49,6 @@ CORRECT = [
     ("py", "async def hold(key, job):\n async with async_waiting(key): await job()"),
     long_py("hold = waiting"),
     long_py("hold = Guard"),
-    long_py("def hold(key):\n guard = Guard(key)\n"
-            " return type('Bound', (), {'__enter__': guard.__enter__, '__exit__': guard.__exit__})()"),
     long_py("hold = async_waiting"),
     long_py("def hold(key): return client.lock(key, timeout=2)"),
     long_py("def hold(key): return client.lock(key, timeout=2, blocking_timeout=0)"),  # It raises if the lock is taken.
@@ -131,8 +130,8 @@ def test_cancelled_job_no_longer_holds_the_lock():
 @pytest.mark.parametrize("language, code, error", [
     ("py", "def hold(key): return trying(key, lambda reply: reply)", r"gave None, which does not say .* write hold\(key, job\)"),
     long_py("def hold(key): return trying(key, lambda reply: (reply, 1))", "does not say whether it has the lock"),
-    long_py("class hold(Guard):\n def __enter__(self): return self.lock.acquire(blocking=False) or None", "gave None"),
-    long_py("class hold(Guard):\n __enter__ = lambda self: self.lock.acquire(blocking=False) or None", "gave None"),
+    long_py(TRYING_CLASS + " def __enter__(self): return self.lock.acquire(blocking=False) or None", "gave None"),
+    long_py(TRYING_CLASS + " __enter__ = lambda self: self.lock.acquire(blocking=False) or None", "gave None"),
     long_py("exec('class hold(Guard):\\n def __enter__(self): self.lock.acquire()')", "gave None"),  # It has no source.
     long_py("def hold(key): return True", "must return a context manager, not True"),
     long_py("def hold(): pass", r"takes \(key\) or \(key, job\)"),

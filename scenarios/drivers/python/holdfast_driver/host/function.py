@@ -121,8 +121,7 @@ def _has_values(manager: object, method: str) -> bool:
         linecache.lazycache(frame.f_code.co_filename, frame.f_globals)  # For a module in a ZIP file.
         return _has_operand(frame.f_code, (ast.Yield, ast.YieldFrom))
 
-    function = getattr(type(manager), method)
-    function = inspect.unwrap(getattr(function, "__func__", function))  # A class method is bound.
+    function = inspect.unwrap(getattr(type(manager), method))
     if not inspect.isfunction(function):
         return True
     linecache.lazycache(function.__code__.co_filename, function.__globals__)
