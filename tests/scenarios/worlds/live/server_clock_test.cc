@@ -56,7 +56,8 @@ TEST(ServerClock, AFastClockShortensALockByItsRate) {
   skewed.take_lock("60000");
   const Instant begin = os::host_now();
   const std::int64_t first = skewed.pttl();
-  while (os::host_now() - begin < 400ms) {
+  const Instant first_read = os::host_now();
+  while (os::host_now() - first_read < 400ms) {
   }
   const std::int64_t passed_by_server = first - skewed.pttl();
   const auto passed = std::chrono::ceil<std::chrono::milliseconds>(os::host_now() - begin).count();
