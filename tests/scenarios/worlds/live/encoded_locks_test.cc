@@ -19,7 +19,13 @@ TEST(EncodedLocks, GetTheSimulatedVerdictsOnRealRedis) {
     const Encoding encoding{kDataTypes[(i + 4) % kDataTypes.size()], "l:$key", "'app:' .. KEYS[1]",
                             "'web:' .. ARGV[1]", static_cast<int>(i)};
     arguments.push_back(kLockCases[i].name + ".json");
-    sandbox.write(arguments.back(), encoded_lock(kLockCases[i], encoding).dump());
+    nlohmann::json scenario = encoded_lock(kLockCases[i], encoding);
+    if (kLockCases[i].name.starts_with("restart")) {
+      // The server must be back while A works. On a busy machine, its start takes over a second.
+      scenario["lock"]["ttl"] = "8s";
+      scenario["clients"]["A"][1]["work"] = "5s";
+    }
+    sandbox.write(arguments.back(), scenario.dump());
   }
   const Outcome outcome = run_program(sandbox, arguments);
   EXPECT_EQ(outcome.code, 0) << outcome.out << outcome.err;
