@@ -29,7 +29,7 @@ def tidy(*options):
     result = subprocess.run([sys.executable, "-B", ROOT / "tests/project/lint/clang_tidy.py", *options],
                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     print(result.stdout)
-    files = re.findall(r"/work/(\S+):\d+:\d+: error: .*modernize-use-nullptr", result.stdout)
+    files = re.findall(rf"{re.escape(os.getcwd())}/(\S+):\d+:\d+: error: .*modernize-use-nullptr", result.stdout)
     return result.returncode, set(files), result.stdout
 
 
