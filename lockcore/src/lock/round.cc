@@ -288,12 +288,17 @@ Task<NodeReply> Round::verify_voter(std::shared_ptr<Round> round, std::size_t no
   // A single instance's rejection is final, so there is no need to identify the server.
   if (!yes && !(no && lease.node_count() > 1)) co_return answer;
   const std::shared_ptr<Link>& connection = lease.link(node);
+  const std::uint64_t generation = connection->client->generation();
   const bool identified = co_await identify(lease.context, node, connection, until);
   const IneligibleReason reason =
       identified ? round->ineligible_reason(node) : IneligibleReason::none;
   if (!identified && (yes || round->kind_ == Round::Kind::renewal)) {
     answer.kind = ReplyKind::unknown;
     answer.text = "timed out reading the server's identity (INFO or ROLE)";
+  } else if (yes && connection->client->generation() != generation) {
+    // Another server may have given its identity, and that one lacks the key.
+    answer.kind = ReplyKind::unknown;
+    answer.text = "the connection was replaced before the server was identified";
   } else if (reason == IneligibleReason::same_server || reason == IneligibleReason::not_a_master ||
              (yes && reason != IneligibleReason::none)) {
     answer.kind = ReplyKind::ineligible;
