@@ -17,6 +17,8 @@ holdfast_group_sources(holdfast_sim 64)
 add_library(holdfast::sim ALIAS holdfast_sim)
 target_link_libraries(holdfast_sim PUBLIC holdfast_lockcore holdfast_history holdfast::md
   PRIVATE holdfast::lua holdfast::context)
+find_path(XXHASH_INCLUDE xxhash.h REQUIRED)  # Debian and Ubuntu: libxxhash-dev
+target_include_directories(holdfast_sim SYSTEM PRIVATE ${XXHASH_INCLUDE})
 add_subdirectory(package)
 if(holdfast_is_embedded)
   return()

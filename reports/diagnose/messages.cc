@@ -19,14 +19,17 @@ bool is_lock_command(const Record& record, const Message& message) {
   return message.client != 0 && !message.is_reply && is_relevant && !is_housekeeping(message);
 }
 
+static bool has_comparison(const std::string& call) {
+  return call.find(" IFEQ ") != call.npos || call.find(" IFDEQ ") != call.npos;
+}
+
 bool compares_nothing(const Message* write) {
   constexpr auto kBlind =
       std::to_array<std::string_view>({"DEL", "UNLINK", "SET", "SETEX", "PSETEX", "GETSET", "INCR",
                                        "INCRBY", "DECR", "DECRBY", "EXPIRE", "PEXPIRE", "EXPIREAT",
                                        "PEXPIREAT", "PERSIST", "EXISTS", "TTL", "PTTL", "PUBLISH"});
   const auto is_blind = [&](const std::string& call) {
-    return std::ranges::count(kBlind, call.substr(0, call.find(' '))) > 0 &&
-           call.find(" IFEQ ") == call.npos;
+    return std::ranges::count(kBlind, call.substr(0, call.find(' '))) > 0 && !has_comparison(call);
   };
   if (write == nullptr) return false;
   return write->calls.empty() ? is_blind(write->text) : std::ranges::all_of(write->calls, is_blind);
@@ -35,7 +38,7 @@ bool compares_nothing(const Message* write) {
 bool spares_own_key(const Record& record, const Message& command) {
   using enum history::SentBy;
   const history::Sender& sender = command.sender;
-  const bool compares = !command.calls.empty() || command.text.find(" IFEQ ") != std::string::npos;
+  const bool compares = !command.calls.empty() || has_comparison(command.text);
   const bool is_upkeep =
       sender.work == release || sender.work == extend || sender.work == background;
   if (!compares || !is_upkeep || command.failed || command.ran < 0 || !command.changes.empty()) {

@@ -4,7 +4,7 @@
 # it enables a service. redis-tools contains the same binary under the name redis-check-rdb.
 program_packages="g++ cmake ninja-build pkg-config libhiredis-dev libboost-program-options-dev libboost-context-dev
   nlohmann-json3-dev libuv1-dev liblua5.1-0-dev libmd-dev libfmt-dev libseccomp-dev node-d3-zoom
-  libre2-dev libutf8proc-dev libyaml-cpp-dev libdw-dev redis-tools"
+  libre2-dev libutf8proc-dev libyaml-cpp-dev libxxhash-dev libdw-dev redis-tools"
 
 as_root() {
   if [ "$EUID" = 0 ]; then "$@"; else sudo "$@"; fi

@@ -23,7 +23,8 @@ enum class EarlyRelease : std::uint8_t {
   redis_7_4,
   valkey_8_0,
   redis_6_0_16,
-  redis_6_0
+  redis_6_0,
+  valkey_9_2,
 };
 enum class Persistence : std::uint8_t { none, rdb, aof_no, aof_everysec, aof_always };
 

@@ -5,7 +5,10 @@
 namespace holdfast::sim {
 
 Mirror::Mirror(RedisVersion version) {
-  server_.reset({.name = "mirror", .version = version}, Clock());
+  // A real server shows only the commands that it has, so the newest release serves for them all.
+  const auto release =
+      version == RedisVersion::valkey_9 ? EarlyRelease::valkey_9_2 : EarlyRelease::none;
+  server_.reset({.name = "mirror", .version = version, .early = release}, Clock());
 }
 
 std::vector<Mirror::Access> Mirror::apply(int database, const Command& command, WallInstant now) {

@@ -75,6 +75,7 @@ constexpr std::array<VersionTraits, 7> kTraits = {{
      .shortest_floats = true,
      .set_ifeq = true,
      .set_ifne = true,
+     .compares_digests = true,
      .waits_for_own_writes = true,
      .full_sync = FullSync::stream_at_once,
      .cluster = ClusterRules::redis_8,
@@ -146,6 +147,15 @@ constexpr VersionTraits kValkey80 = [] {
   return traits;
 }();
 
+// Checked against a real Valkey 9.2.2. It has brought DELEX and IFNE, but no digests.
+constexpr VersionTraits kValkey92 = [] {
+  VersionTraits traits = kTraits[static_cast<std::size_t>(RedisVersion::valkey_9)];
+  traits.valkey_version = "9.2.2";
+  traits.missing_commands = 0;
+  traits.set_ifne = true;
+  return traits;
+}();
+
 }  // namespace
 
 const VersionTraits& traits_of(RedisVersion version) {
@@ -157,6 +167,7 @@ const VersionTraits& traits_of_release(RedisVersion version, EarlyRelease early)
   if (early == EarlyRelease::redis_6_0) return kRedis60;
   if (early == EarlyRelease::redis_6_0_16) return kRedis6016;
   if (early == EarlyRelease::redis_7_4) return kRedis74;
+  if (early == EarlyRelease::valkey_9_2) return kValkey92;
   return early == EarlyRelease::redis_6_2_6 ? kRedis626 : kValkey80;
 }
 

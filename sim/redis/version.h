@@ -54,7 +54,8 @@ struct VersionTraits {
   bool conditional_expire = true;    // Supports PEXPIRE NX, XX, GT and LT.
   bool set_nx_get = true;            // Supports SET with both NX and GET.
   bool set_ifeq = false;             // Supports SET IFEQ.
-  bool set_ifne = false;             // Supports SET IFNE. IFDEQ and IFDNE are not simulated.
+  bool set_ifne = false;             // Supports SET IFNE.
+  bool compares_digests = false;     // Supports IFDEQ and IFDNE.
   bool legacy_error_texts = false;   // Uses the 6.2 errors for unknown commands and subcommands.
   bool replicates_relative_ttl = false;  // A replica starts a relative TTL when it receives it.
   // WAIT and WAITAOF wait for the connection's last command that changed the replication stream,

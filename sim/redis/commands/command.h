@@ -160,8 +160,6 @@ struct Execution {
   void error(std::string_view text);  // `text` starts with the error code.
   void syntax_error() { error(kSyntaxError); }
   void wrong_arity();
-  // Calls reject_unsimulated() if the argument is IFDEQ or IFDNE, and the version has those.
-  void reject_if_digest_comparison(std::size_t index) const;
   // Tells the observer, and throws the CommandError of not_simulated().
   [[noreturn]] void reject_unsimulated(std::string_view feature) const;
 

@@ -33,7 +33,7 @@ enum CommandFlags : std::uint32_t {
   kAllowSubscribed = 1 << 20,  // Allowed for a RESP2 client in subscriber mode.
   kSince70 = 1 << 21,          // This and the next three flags give the minimum version.
   kSince72 = 1 << 22,
-  kSince84 = 1 << 23,
+  kSince84 = 1 << 23,  // Valkey 9.2 has these commands too.
   kValkey9 = 1 << 24,
   kNumKeys = 1 << 25,     // Argument 2 is the number of keys that follow it.
   kStreamKeys = 1 << 26,  // The keys are the first half of the arguments after STREAMS.

@@ -27,14 +27,6 @@ void Execution::reject_unsimulated(std::string_view feature) const {
   throw CommandError(not_simulated(feature));
 }
 
-void Execution::reject_if_digest_comparison(std::size_t index) const {
-  const bool is_digest =
-      equals_lowercase(command[index], "ifdeq") || equals_lowercase(command[index], "ifdne");
-  if (!is_digest) return;
-  if (process.version().set_ifne) reject_unsimulated("IFDEQ or IFDNE");
-  note_needed_version("SET IFDEQ or IFDNE", process, &VersionTraits::set_ifne);
-}
-
 void note_needed_version(std::string_view feature, const ServerProcess& process,
                          const std::function<bool(const VersionTraits&)>& has_feature) {
   using enum RedisVersion;

@@ -1,8 +1,11 @@
 // Commands that find, rename and delete keys.
+#include <algorithm>
+#include <array>
 #include <utility>
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/commands/scan.h"
+#include "sim/redis/commands/set_options.h"
 #include "sim/redis/text/glob.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -85,7 +88,7 @@ void rename(Execution& run) { rename_generic(run, false); }
 
 void renamenx(Execution& run) { rename_generic(run, true); }
 
-// -- Compare-and-delete without a script: DELEX (Redis 8.4) and DELIFEQ (Valkey 9)
+// -- Compare-and-delete without a script: DELEX (Redis 8.4, Valkey 9.2) and DELIFEQ (Valkey 9)
 
 void delifeq(Execution& run) {
   Entry* entry = run.find(run[1], ValueType::string);
@@ -94,21 +97,24 @@ void delifeq(Execution& run) {
   run.number(1);
 }
 
+// Valkey needs a condition, and checks it first, and Redis only once it has found a string.
 void delex(Execution& run) {
-  const bool equal = run.size() == 4 && equals_lowercase(run[2], "ifeq");
-  const bool unequal = run.size() == 4 && equals_lowercase(run[2], "ifne");
+  const auto parse = [&run] { return parse_options(run, 2, run.size(), SetOptions::kComparisons); };
+  const bool is_valkey = run.process.version().is_valkey();
+  if (is_valkey && run.size() < 4) return run.wrong_arity();
+  if (is_valkey) parse();
   if (run.size() != 2 && run.size() != 4) return run.wrong_arity();
-  if (run.size() == 4 && !equal && !unequal) {
-    run.reject_if_digest_comparison(2);
-    return run.syntax_error();
-  }
-  Entry* entry = run.data.find(run[1]);
+  Entry* entry = is_valkey ? run.find(run[1], ValueType::string) : run.data.find(run[1]);
   if (entry == nullptr) return run.number(0);
-  if (equal || unequal) {
+  if (run.size() == 4) {
     if (entry->value.type != ValueType::string) {
       return run.error("ERR Key should be of string type if conditions are specified");
     }
-    if ((entry->value.text == run[3]) != equal) return run.number(0);
+    const auto is_condition = [&](const char* name) { return equals_lowercase(run[2], name); };
+    if (std::ranges::none_of(std::array{"ifeq", "ifne", "ifdeq", "ifdne"}, is_condition)) {
+      return run.error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+    }
+    if (!meets_comparison(run, parse(), entry->value.text)) return run.number(0);
   }
   run.delete_key(*entry);
   run.number(1);

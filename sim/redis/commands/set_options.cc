@@ -1,5 +1,11 @@
 #include "sim/redis/commands/set_options.h"
 
+#define XXH_INLINE_ALL  // Programs then need no further library.
+#include <xxhash.h>
+
+#include <cinttypes>
+#include <cstdio>
+
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -15,8 +21,7 @@ struct SetOptionSpec {
 
 constexpr std::uint16_t kAllTtl = SetOptions::kTimes | SetOptions::kKeepTtl | SetOptions::kPersist;
 
-constexpr std::uint16_t kConditions =
-    SetOptions::kNx | SetOptions::kXx | SetOptions::kIfEq | SetOptions::kIfNe;
+constexpr std::uint16_t kConditions = SetOptions::kNx | SetOptions::kXx | SetOptions::kComparisons;
 
 constexpr std::uint16_t other_conditions(std::uint16_t flag) {
   return static_cast<std::uint16_t>(kConditions & ~flag);
@@ -35,6 +40,8 @@ constexpr SetOptionSpec kSetOptionSpecs[] = {
     {"keepttl", SetOptions::kKeepTtl, other_ttl_options(SetOptions::kKeepTtl), false},
     {"ifeq", SetOptions::kIfEq, kConditions, true},
     {"ifne", SetOptions::kIfNe, kConditions, true},
+    {"ifdeq", SetOptions::kIfDigestEq, kConditions, true},
+    {"ifdne", SetOptions::kIfDigestNe, kConditions, true},
     {"persist", SetOptions::kPersist, other_ttl_options(SetOptions::kPersist), false},
     {"ex", SetOptions::kEx, other_ttl_options(SetOptions::kEx), true},
     {"px", SetOptions::kPx, other_ttl_options(SetOptions::kPx), true},
@@ -51,6 +58,7 @@ void check_version(const ServerProcess& process, const SetOptions& options) {
   };
   if (options.is(SetOptions::kIfEq)) require(&VersionTraits::set_ifeq, "SET IFEQ");
   if (options.is(SetOptions::kIfNe)) require(&VersionTraits::set_ifne, "SET IFNE");
+  if (options.is(SetOptions::kDigests)) require(&VersionTraits::compares_digests, "IFDEQ or IFDNE");
   if (options.is(SetOptions::kNx) && options.is(SetOptions::kGet)) {
     require(&VersionTraits::set_nx_get, "SET NX GET");
   }
@@ -70,9 +78,6 @@ SetOptions parse_options(const Execution& run, std::size_t first, std::size_t en
   SetOptions options;
   for (std::size_t i = first; i < end; ++i) {
     const SetOptionSpec* option = find_set_option(run[i]);
-    if (option == nullptr && (accepted & SetOptions::kIfEq) != 0) {
-      run.reject_if_digest_comparison(i);
-    }
     if (option == nullptr || options.is(option->excludes)) throw CommandError(kSyntaxError);
     if ((accepted & option->flag) == 0) throw CommandError(kSyntaxError);
     options.flags = static_cast<std::uint16_t>(options.flags | option->flag);
@@ -82,6 +87,19 @@ SetOptions parse_options(const Execution& run, std::size_t first, std::size_t en
   }
   check_version(run.process, options);
   return options;
+}
+
+std::string value_digest(std::string_view value) {
+  char text[17];
+  std::snprintf(text, sizeof(text), "%016" PRIx64, XXH3_64bits(value.data(), value.size()));
+  return text;
+}
+
+bool meets_comparison(const Execution& run, const SetOptions& options, std::string_view value) {
+  const std::string_view given = run[options.comparison_index];
+  if (!options.is(SetOptions::kDigests)) return (value == given) == options.is(SetOptions::kIfEq);
+  if (given.size() != 16) throw CommandError("ERR must be exactly 16 hexadecimal characters");
+  return equals_lowercase(given, value_digest(value)) == options.is(SetOptions::kIfDigestEq);
 }
 
 std::int64_t expire_time(const Execution& run, const SetOptions& options, bool positive) {

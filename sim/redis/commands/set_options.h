@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "sim/redis/commands/command.h"
@@ -24,12 +25,16 @@ struct SetOptions {
     kIfNe = 1024,
     kFnx = 2048,
     kFxx = 4096,
+    kIfDigestEq = 8192,
+    kIfDigestNe = 16384,
+    kDigests = kIfDigestEq | kIfDigestNe,
+    kComparisons = kIfEq | kIfNe | kDigests,
     kTimes = kEx | kPx | kExat | kPxat,
   };
   std::string_view value = {};
   std::uint16_t flags = 0;
   std::size_t ttl_index = 0;         // Index of the expire time argument, or 0.
-  std::size_t comparison_index = 0;  // Index of the IFEQ or IFNE value, or 0.
+  std::size_t comparison_index = 0;  // Index of the value of one of kComparisons, or 0.
 
   bool is(std::uint16_t flag) const { return (flags & flag) != 0; }
   bool absolute() const { return is(kExat | kPxat); }
@@ -41,6 +46,11 @@ inline constexpr unsigned kGetexOptions = SetOptions::kTimes | SetOptions::kPers
 // CommandError on a syntax error.
 SetOptions parse_options(const Execution& run, std::size_t first, std::size_t end,
                          unsigned accepted);
+
+// Returns the XXH3 hash of a value, as DIGEST prints it.
+std::string value_digest(std::string_view value);
+// Returns true if the value meets the options' comparison. Throws CommandError for a bad digest.
+bool meets_comparison(const Execution& run, const SetOptions& options, std::string_view value);
 
 // Computes the deadline in Unix milliseconds. Returns kNoDeadline without an expire time. If
 // `positive`, rejects times below 1.

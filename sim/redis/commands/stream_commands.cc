@@ -242,7 +242,8 @@ struct StreamRead {
 // Returns the error for unequal numbers of keys and IDs, which the versions word differently.
 std::string unbalanced_streams(const VersionTraits& version) {
   const std::string name = (version.missing_commands & kSince72) != 0 ? "XREAD" : "'xread'";
-  const std::string ids = (version.missing_commands & kSince84) != 0 ? "ID" : "ID, '+',";
+  const std::string ids =
+      (version.missing_commands & kSince84) != 0 || version.is_valkey() ? "ID" : "ID, '+',";
   return "ERR Unbalanced " + name + " list of streams: for each stream key an " + ids +
          " or '$' must be specified.";
 }

@@ -45,8 +45,8 @@ bool is_condition_met(const Execution& run, const SetOptions& options, const Ent
   if (options.is(SetOptions::kNx)) return old == nullptr;
   if (options.is(SetOptions::kXx)) return old != nullptr;
   if (options.comparison_index == 0) return true;
-  if (old == nullptr) return options.is(SetOptions::kIfNe);
-  return (old->value.text == run[options.comparison_index]) == options.is(SetOptions::kIfEq);
+  if (old == nullptr) return options.is(SetOptions::kIfNe | SetOptions::kIfDigestNe);
+  return meets_comparison(run, options, old->value.text);
 }
 
 // Returns true if the deadline has passed and this version (Valkey) deletes such a key at once.
@@ -76,11 +76,19 @@ bool set_generic(Execution& run, const SetOptions& options) {
 }
 
 void set(Execution& run) {
-  constexpr unsigned kAccepted =
-      kMsetexOptions | SetOptions::kGet | SetOptions::kIfEq | SetOptions::kIfNe;
+  constexpr unsigned kAccepted = kMsetexOptions | SetOptions::kGet | SetOptions::kComparisons;
   SetOptions options = parse_options(run, 3, run.size(), kAccepted);
   options.value = run[2];
   if (set_generic(run, options) && !options.is(SetOptions::kGet)) run.ok();
+}
+
+void digest(Execution& run) {
+  if (!run.process.version().compares_digests) {
+    return run.error("ERR unknown command '" + std::string(run[0]) +
+                     "', with args beginning with: '" + std::string(run[1]) + "' ");
+  }
+  const Entry* const entry = run.find(run[1], ValueType::string);
+  if (entry != nullptr) run.bulk(value_digest(entry->value.text));
 }
 
 // Parses the number of pairs of MSETEX, and returns the index of the argument after them.
@@ -315,6 +323,7 @@ void incrbyfloat(Execution& run) {
 
 constexpr CommandSpec kStringCommands[] = {
     {"get", 2, kReads | kFast, 1, 1, 1, get},
+    {"digest", 2, kReads | kFast | kSince84, 1, 1, 1, digest},
     {"set", -3, kWrites | kDenyOom, 1, 1, 1, set},
     {"setnx", 3, kWrites | kDenyOom | kFast, 1, 1, 1, setnx},
     {"setex", 4, kWrites | kDenyOom, 1, 1, 1, setex<SetOptions::kEx>},

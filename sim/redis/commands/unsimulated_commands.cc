@@ -1,5 +1,5 @@
 // The commands of real servers that the simulator lacks. They are from COMMAND LIST on Redis 7.0
-// and 8.8 and on Valkey 9.1. tests/program/run/server_versions_test.py compares them with a real
+// and 8.12 and on Valkey 9.2. tests/program/run/server_versions_test.py compares them with a real
 // server.
 #include <string>
 
@@ -22,12 +22,17 @@ constexpr std::string_view kUnsimulatedUpTo70 =
     " xreadgroup xsetid zdiff zdiffstore zinter zintercard zmpop zrandmember zrangestore"
     " zremrangebylex zunion zunionstore ";
 constexpr std::string_view kUnsimulatedAfter70 =
-    " arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget"
-    " armset arnext arop arring arscan arseek arset cluster|cancelslotmigrations"
-    " cluster|flushslot cluster|getslotmigrations cluster|migrateslots cluster|migration"
-    " cluster|myshardid cluster|slot-stats cluster|syncslots clusterscan commandlog digest"
-    " hotkeys increx script|show trimslots vadd vcard vdim vemb vgetattr vinfo vismember vlinks"
-    " vrandmember vrange vrem vsetattr vsim xackdel xcfgset xdelex xidmprecord xnack ";
+    " acl|delrole acl|digest acl|getrole acl|roles acl|setrole arcount ardel ardelrange arget"
+    " argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring"
+    " arscan arseek arset backup bitconvert bitrangeintarray bitroarop bless blmovem bzmove"
+    " clusterscan cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations"
+    " cluster|migrateslots cluster|migration cluster|myshardid cluster|slot-stats"
+    " cluster|syncslots commandlog config|info himport hotkeys increx lmovem phdel phget"
+    " phgetall phmget phmset phpathcount phpathdel phpathexists phpathscan phprefixes phscan"
+    " phset saddex script|show sdiffcard sexpire sexpireat sexpiretime spersist spexpire"
+    " spexpireat spexpiretime spttl sttl sunioncard trimslots vadd vcard vdim vemb vgetattr"
+    " vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim xackdel xcfgset xdelex"
+    " xidmprecord xnack zmove zmovemember ";
 
 }  // namespace
 

@@ -64,8 +64,7 @@ def test_redis_6_0_restores_a_ttl_from_its_aof():
 
 
 @pytest.mark.parametrize("name, step", {"PFADD": {"script": "redis.call('PFADD', 'audit', 'a')"},
-                                        "SETBIT": {"send": ["SETBIT", "$key", "0", "1"]},
-                                        "IFDEQ": {"send": ["DELEX", "$key", "IFDEQ", "72e2030f8c76163f"]}}.items())
+                                        "SETBIT": {"send": ["SETBIT", "$key", "0", "1"]}}.items())
 def test_what_is_not_simulated_gives_no_verdict(name, step):
     for command in ("run --seeds 1", "test --budget 30runs"):
         result = judge(command, protocol(release=[step, DELETE]), clients=CLIENTS,

@@ -6,11 +6,12 @@ namespace {
 
 class RedisVersions : public RedisFixture {
  public:
-  void use_version(RedisVersion version) {
+  void use_version(RedisVersion version, EarlyRelease release = EarlyRelease::none) {
     ServerOptions options;
     options.name = "n1";
     options.node = 1;
     options.version = version;
+    options.early = release;
     node(1).reset(options, Clock(milliseconds(kEpochMs), 0));
     sessions[1] = node(1).open_session(kActor);
   }
@@ -176,12 +177,45 @@ TEST_F(RedisVersions, CompareAndDeleteWithoutAScript) {
   EXPECT_EQ(run("DELEX", "lock", "IFEQ", "b"), ":0");
   EXPECT_EQ(run("DELEX", "lock", "IFNE", "a"), ":0");
   EXPECT_EQ(run("DELEX", "lock", "IFEQ"), "-ERR wrong number of arguments for 'delex' command");
-  EXPECT_EQ(run("DELEX", "lock", "LIKE", "a"), kSyntaxError);
+  EXPECT_EQ(run("DELEX", "lock", "LIKE", "a"),
+            "-ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
   EXPECT_EQ(run("DELEX", "l", "IFEQ", "a"),
             "-ERR Key should be of string type if conditions are specified");
   EXPECT_EQ(run("DELEX", "lock", "IFEQ", "a"), ":1");
   EXPECT_EQ(run("DELEX", "l"), ":1");
   EXPECT_EQ(run("DBSIZE"), ":0");
+}
+
+// The replies are those of Redis 8.12.2.
+TEST_F(RedisVersions, DigestConditionsCompareTheHashOfTheValue) {
+  use_version(RedisVersion::redis_8_0);
+  EXPECT_EQ(run("SET", "k", "b", "IFDEQ", "e6c632b61e964e1f"), kSyntaxError);
+  use_version(RedisVersion::redis_8_4);
+  run("SET", "k", "a");
+  EXPECT_EQ(run("DIGEST", "k"), "e6c632b61e964e1f");
+  EXPECT_EQ(run("DIGEST", "none"), "nil");
+  EXPECT_EQ(run("DELEX", "k", "IFDEQ", "x"), "-ERR must be exactly 16 hexadecimal characters");
+  EXPECT_EQ(run("DELEX", "none", "IFDEQ", "x"), ":0");
+  EXPECT_EQ(run("DELEX", "k", "IFDNE", "e6c632b61e964e1f"), ":0");
+  EXPECT_EQ(run("SET", "k", "b", "IFDNE", "E6C632B61E964E1F"), "nil");
+  EXPECT_EQ(run("SET", "k", "b", "IFDEQ", "E6C632B61E964E1F"), kOk);
+  EXPECT_EQ(run("DELEX", "k", "IFDEQ", "e6c632b61e964e1f"), ":0");
+  EXPECT_EQ(run("SET", "new", "a", "IFDNE", "x"), kOk);
+  EXPECT_EQ(run("DELEX", "new", "IFDEQ", "e6c632b61e964e1f"), ":1");
+}
+
+// The replies are those of Valkey 9.2.2.
+TEST_F(RedisVersions, Valkey92HasConditionsButNoDigests) {
+  use_version(RedisVersion::valkey_9, EarlyRelease::valkey_9_2);
+  run("SET", "k", "a");
+  run("RPUSH", "l", "a");
+  EXPECT_TRUE(run("DIGEST", "k").starts_with("-ERR unknown command"));
+  EXPECT_EQ(run("DELEX", "none", "IFDEQ", "x"), kSyntaxError);
+  EXPECT_EQ(run("DELEX", "k"), "-ERR wrong number of arguments for 'delex' command");
+  EXPECT_TRUE(run("DELEX", "l", "IFEQ", "a").starts_with("-WRONGTYPE"));
+  EXPECT_EQ(run("SET", "k", "c", "IFNE", "a"), "nil");
+  EXPECT_EQ(run("DELEX", "k", "IFEQ", "b"), ":0");
+  EXPECT_EQ(run("DELEX", "k", "IFEQ", "a"), ":1");
 }
 
 TEST_F(RedisVersions, ScriptErrorTextsDependOnTheVersion) {

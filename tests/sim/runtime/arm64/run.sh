@@ -59,7 +59,7 @@ boot() {  # Linux version, processor, suites of init...
 install_missing g++-aarch64-linux-gnu qemu-system-arm cpio
 bash "$here/root.sh" "$work" linux-image-cloud-arm64 linux-image-6.12-cloud-arm64 \
   base-files busybox coreutils dash python3 python3-{async-timeout,pytest} nodejs default-jdk-headless \
-  lib{boost-context,boost-program-options,dw,fmt,gmock,hiredis,lua5.1-0,md,re2,seccomp,utf8proc,uv1,yaml-cpp}-dev \
+  lib{boost-context,boost-program-options,dw,fmt,gmock,hiredis,lua5.1-0,md,re2,seccomp,utf8proc,uv1,xxhash,yaml-cpp}-dev \
   nlohmann-json3-dev
 cross_compile
 pack_files

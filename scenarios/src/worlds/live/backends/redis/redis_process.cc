@@ -124,6 +124,13 @@ std::vector<std::string> RedisProcess::arguments() const {
   if (binary_.major >= 7) {
     result.insert(result.end(), {"--enable-debug-command", "local"});
   }
+  // Redis 8.12 refuses to start a Cluster node whose bus has no TLS. Earlier releases do not, and
+  // most lack the flag.
+  const bool is_cluster_node = std::ranges::count(options_.extra, "--cluster-enabled") > 0;
+  if (is_cluster_node && binary_.family == model::RedisVersion::redis_8_4 &&
+      std::pair(binary_.major, binary_.minor) >= std::pair(8, 12)) {
+    result.insert(result.end(), {"--cluster-bus-port-protected-mode", "no"});
+  }
   if (!options_.admin_password.empty()) {
     result.insert(result.end(), {"--aclfile", options_.folder / kAclFile, "--include",
                                  options_.folder / kMasterLoginFile});
