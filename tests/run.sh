@@ -15,7 +15,7 @@ declare -A parts_of=(
   [long]='mutants long'
   [sanitizers]='sanitizers fuzz'
   [lint]='ci builds tidy_all'
-  [servers]='versions fidelity alternatives'
+  [servers]='versions compose fidelity alternatives'
   [drivers]=drivers
   [search]='applications benchmark fixes'
   [package]='deb archive container'
@@ -42,6 +42,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX|PART]
                 builds        the benchmarks compile, and so does each source file by itself (needs micromamba)
                 tidy_all      clang-tidy, also on the unchanged files
   --servers     versions      the live catalogue and the command fuzzer on Redis 8 and Valkey 9 (needs micromamba)
+                compose       generated Compose projects are read as Compose reads them (needs micromamba)
                 fidelity      generated failures, simulated and on Redis 7.0, Redis 8 and Valkey 9 (needs micromamba);
                               HOLDFAST_SCENARIOS="1 100" selects them
                 alternatives  etcd, ZooKeeper and PostgreSQL locks; HOLDFAST_REPEAT=5 requires five equal tables
@@ -198,6 +199,13 @@ part_versions() {
     HOLDFAST_TEST_SERVER=$server pytest-3 -q tests/program/suite/model_gaps_test.py -k real_server || status=1
   done
   return "$status"
+}
+
+part_compose() {
+  build release holdfast
+  local prefix=$PWD/build/servers/compose
+  [ -x "$prefix/bin/docker-compose" ] || install_from_conda_forge "$prefix" docker-compose
+  tests/audits/compose/compare.py build/release/holdfast "$prefix/bin/docker-compose"
 }
 
 part_fidelity() {

@@ -140,7 +140,8 @@ def test_own_environment_has_no_effect(monkeypatch):
 def test_later_file_replaces_the_command_and_an_unlisted_override_is_named():
     compose("command: --appendonly yes")
     write("compose.override.yaml", f"services:\n  redis:\n    command: {FLAG}")
-    assert "compose.override.yaml also configures redis" in settings()["warnings"]
+    assert 'add "compose.override.yaml#redis" to "config", and otherwise "!compose.override.yaml"' in error()
+    assert has({"appendonly": "yes"}, lock_file(["compose.yaml#redis", "!compose.override.yaml"]))
     assert has(EVICTS | {"appendonly": "no", "version": "7.4"}, lock_file(["compose.yaml#redis", "compose.override.yaml#redis"]))
 
 
@@ -194,7 +195,8 @@ def test_file_of_a_built_image_must_be_listed():
 
 @pytest.mark.parametrize("mount, aof", [("tmpfs: /data", "no"), ("volumes: [{type: tmpfs, target: /data}]", "no"),
                                         ("volumes: [ram:/data]", "no"), ("volumes: [disk:/data]", "yes"),
-                                        ("tmpfs: [/tmp]", "yes")])
+                                        ("tmpfs: [/tmp]", "yes"), ("volumes: [/dev/shm/redis:/data]", "no"),
+                                        ("volumes: [/srv/redis:/data]", "yes"), ("volumes: [./data:/data]", "yes")])
 def test_data_in_memory_is_no_persistence(mount, aof):
     compose(f"command: --appendonly yes\n{mount}", top="volumes: {disk: , ram: {driver_opts: {type: tmpfs}}}")
     assert has({"appendonly": aof})
@@ -228,21 +230,33 @@ def test_sentinel_is_a_further_service():
 # -- Images
 
 @pytest.mark.parametrize("image, declared, version", [
-    ("redis:7-alpine", None, "7"), ("redis:7", "7.2", "7.2"), ("redis:7.2.4", "7.2", "7.2.4"), ("redis:latest", "7.0", "7.0"),
+    ("redis:7.4-alpine", None, "7.4"), ("redis:7", "7.2", "7.2"), ("redis:7.2.4", "7.2", "7.2.4"), ("redis:latest", "7.0", "7.0"),
     ("docker.io/library/redis:6.2.14-alpine3.19@sha256:00", None, "6.2.14"), ("localhost:5000/redis:${TAG:-8.2}", None, "8.2"),
     ("redis@sha256:00", "7.2", "7.2"), ("valkey/valkey:8.1-alpine", None, "valkey-8.1"),
     ("bitnami/redis:7.2.4-debian-12-r9", None, "7.2.4"), ("redis/redis-stack:6.2.6-v17", None, "6.2"),
 ])
 def test_version_comes_from_the_image(image, declared, version):
-    compose(f"image: {image}")
+    compose(f"image: {image}\nvolumes: [a:/data, b:/bitnami]")
     assert has({"version": version, "warnings": ""}, lock_file(**{"version": declared} if declared else {}))
 
 
-@pytest.mark.parametrize("image", ["redis", "redis:latest", "redis:alpine"])
-def test_floating_tag_is_the_newest_release(image):
-    compose(f"image: {image}")
+@pytest.mark.parametrize("image, release", [("redis", "Redis 8.12"), ("redis:alpine", "Redis 8.12"), ("redis:8", "Redis 8.12"),
+                                            ("redis:7-alpine", "Redis 7.4"), ("valkey/valkey:9", "Valkey 9.2")])
+def test_floating_tag_is_the_newest_release(image, release):
+    compose(f"image: {image}\nvolumes: [data:/data]")
+    assert f"Holdfast assumes {release}," in settings()["warnings"]
+
+
+@pytest.mark.parametrize("image, aof", [("redis:7.4", "yes"), ("redis:8.4.2", "yes"), ("redis:8.8", "no"), ("redis:8", "no"),
+                                        ("valkey/valkey:9.1", "no"), ("redis/redis-stack-server:7.4.0-v3", "no"),
+                                        ("corp.example/mirror/redis:7.4", "no")])
+def test_data_needs_a_volume_of_the_service_or_of_its_image(image, aof):
+    service = f"image: {image}\ncommand: redis-server --appendonly yes --dir /data"
+    compose(service)
     found = settings()
-    assert f'Holdfast assumes "{found["version"]}"' in found["warnings"] and found["version"] >= "8.8"
+    assert found["appendonly"] == aof and ("mount a volume at /data" in found["warnings"]) == (aof == "no")
+    compose(service + "\nvolumes: [data:/data]")
+    assert has({"appendonly": "yes"})
 
 
 @pytest.mark.parametrize("image, declared", [("redis:7.4", "7.2"), ("redis:7", "8.0"), ("redis:7.2.4", "7.2.5"),
@@ -262,12 +276,117 @@ def test_redis_6_0_drops_its_save_points_for_any_flag(service, save):
 
 
 def test_bitnami_has_its_own_defaults_and_files():
-    compose("image: bitnami/redis:7.4")
+    compose("image: bitnami/redis:7.4\nvolumes: [data:/bitnami/redis/data]")
     assert has({"appendonly": "yes", "save": ""})
     write("etc/overrides.conf", "maxmemory-policy allkeys-lru")
     compose("image: bitnami/redis:7.4\nvolumes: [./etc:/opt/bitnami/redis/mounted-etc]\n"
             "environment: {REDIS_AOF_ENABLED: no, REDIS_DISABLE_COMMANDS: 'FLUSHDB,KEYS', REDIS_PORT_NUMBER: 1}")
     assert has(EVICTS | {"appendonly": "no", "rename-command KEYS": ""})
+
+
+# -- Variables
+
+@pytest.mark.parametrize("env, policy", [
+    ('NOTE="Set\nP=allkeys-lru\nhere."', "noeviction"), ("NOTE='It\\'s\nP=allkeys-lru\n'", "noeviction"),
+    ('NOTE="a\\"\nb"\nP: allkeys-lru # Why', "allkeys-lru"), ("P=volatile-ttl\r\nQ\r\nP = 'allkeys-lru'", "allkeys-lru")])
+def test_quoted_value_may_have_several_lines(env, policy):
+    write(".env", env)
+    compose("command: --maxmemory-policy ${P:-noeviction}")
+    assert has({POLICY: policy})
+
+
+def test_open_quote_in_a_file_of_variables_is_an_error():
+    write(".env", f'A=1\nB="{SECRET}\nP=allkeys-lru')
+    compose("command: --maxmemory-policy ${P:-noeviction}")
+    assert ".env:2:1: this is no assignment" in error()
+
+
+def test_env_file_can_use_the_variables_of_the_project():
+    write(".env", "P=allkeys-lru")
+    write("redis.env", "P=volatile-ttl\nREDIS_ARGS=--save \"\" --maxmemory-policy ${P:-noeviction}")
+    compose("image: redis/redis-stack-server:7.4.0-v3\nenv_file: redis.env\nvolumes: [data:/data]")
+    assert has(EVICTS | {"save": ""})
+
+
+# -- Whatever else can configure the server
+
+CHANGE = f"services:\n  redis:\n    command: {FLAG}"
+
+
+@pytest.mark.parametrize("name, env", [
+    ("compose.override.yml", ""), ("docker-compose.override.yml", ""), ("prod.yaml", "COMPOSE_FILE=compose.yaml:prod.yaml"),
+    ("prod.yaml", "COMPOSE_PATH_SEPARATOR=,\nCOMPOSE_FILE=./compose.yaml,./prod.yaml")])
+def test_file_that_compose_applies_is_listed_or_left_out(name, env):
+    write(".env", env)
+    compose("")
+    write(name, "services:\n  web: {command: a}\n  redis: {ports: [1]}\nvolumes: {other: {driver: a}}")
+    assert has({POLICY: "noeviction"})
+    write(name, CHANGE)
+    assert f'add "{name}#redis" to "config"' in error()
+    assert has(EVICTS, lock_file(["compose.yaml#redis", f"{name}#redis"]))
+    assert has({POLICY: "noeviction"}, lock_file([f"!{name}", "compose.yaml#redis", "!missing.yaml"]))
+
+
+def test_override_may_change_only_a_definition():
+    write("a.conf", "appendonly yes")
+    write("b.conf", "maxmemory-policy allkeys-lru")
+    compose("command: /r.conf\nconfigs: [{source: r, target: /r.conf}]", "configs: {r: {file: ./a.conf}}")
+    write("compose.override.yaml", "configs: {r: {file: ./b.conf}}")
+    assert "can configure redis" in error()
+    assert has(EVICTS | {"appendonly": "no"}, lock_file(["compose.yaml#redis", "compose.override.yaml#redis"]))
+
+
+def test_include_stops_the_test_if_it_can_configure_the_server():
+    compose("", top="include: [{path: infra/more.yaml}]")
+    write("infra/more.yaml", "services: {db: {image: postgres}}")
+    assert has({POLICY: "noeviction"})
+    compose(f"command: {FLAG}", name="infra/more.yaml")
+    assert "does not read include" in error()
+    assert has({POLICY: "noeviction"}, lock_file(["compose.yaml#redis", "!compose.yaml#include"]))
+
+    write("compose.yaml", "include: [infra/more.yaml]\nservices: {web: {image: nginx}}")
+    assert "does not read include" in error()
+    assert "compose.yaml includes this file" in error(lock_file("infra/more.yaml#redis"))
+
+
+@pytest.mark.parametrize("key, value", [
+    ("post_start", "[{command: /tune.sh}]"), ("volumes_from", "[web]"), ("deploy", "{replicas: 2}"), ("a_later_key", "1"),
+    ("healthcheck", "{test: [CMD, redis-cli, config, set, appendfsync, 'no']}")])
+def test_key_that_is_not_known_to_be_harmless_stops_the_test(key, value):
+    compose(f"restart: always\nx-note: a\n{key}: {value}")
+    item = f"!compose.yaml#services.redis.{key}"
+    assert f'add "{item}"' in error()
+    assert has({"version": "7.4"}, lock_file(["compose.yaml#redis", item]))
+
+
+def test_other_service_that_configures_the_server_stops_the_test():
+    compose("")
+    write("compose.yaml", read("compose.yaml") + "  tune:\n    command: redis-cli -h redis CONFIG SET appendonly no\n")
+    assert "!compose.yaml#services.tune.command" in error()
+
+
+@pytest.mark.parametrize("text, path", [
+    (f"master: {{extraFlags: [{FLAG}]}}", "master.extraFlags"), ("replica: {extraFlags: [--timeout 5]}", "replica.extraFlags"),
+    ("master:\n  configuration: |\n    port 1\n    appendonly no", "master.configuration"),
+    ("master: {args: [--save, '']}", "master.args"), ("redis: {config: {appendfsync: 'no'}}", "redis.config.appendfsync"),
+    (f"master: {{extraEnvVars: [{{name: REDIS_EXTRA_FLAGS, value: {FLAG}}}]}}", "master.extraEnvVars.REDIS_EXTRA_FLAGS.value"),
+    ("master: {persistence: {enabled: false}}", "master.persistence.enabled")])
+def test_key_beside_the_named_ones_stops_the_test(text, path):
+    harmless = ("commonConfiguration: appendonly yes\nweb: {args: [--timeout, 30], timeout: 5, note: save the date}\n"
+                "postgresql: {persistence: {enabled: false}}\nsentinel: {extraFlags: [--loglevel debug]}\n")
+    named = ["values.yaml#commonConfiguration"]
+    write("values.yaml", harmless)
+    assert has({"appendonly": "yes"}, lock_file(named))
+    write("values.yaml", harmless + text)
+    assert f'"!values.yaml#{path}"' in error(lock_file(named))
+    assert has({"appendonly": "yes"}, lock_file([*named, f"!values.yaml#{path}"]))
+
+
+def test_key_of_another_server_is_no_unread_key():
+    write("values.yaml", f"master: {{extraFlags: [{FLAG}]}}\nreplica: {{extraFlags: [--appendonly yes]}}")
+    file = lock_file("values.yaml#master.extraFlags")
+    file["servers"]["n2"] = {"config": "values.yaml#replica.extraFlags", "replica_of": "n1"}
+    assert has(EVICTS | {"appendonly": "no"}, file)
 
 
 # -- Charts and manifests
@@ -304,7 +423,9 @@ spec: {containers: [{name: redis, args: [--maxmemory-policy, allkeys-lru]}]}
 def test_block_or_list_is_read(config):
     write("values.yaml", VALUES)
     write("all.yml", MANIFESTS)
-    assert has(EVICTS, lock_file(config))
+    others = ["commonConfiguration", "master", "0", "1", "2"]
+    items = [config] if isinstance(config, str) else config
+    assert has(EVICTS, lock_file(items + [f"!{items[0].split('#')[0]}#{path}" for path in others]))
 
 
 @pytest.mark.parametrize("config, words", [
@@ -347,6 +468,7 @@ def test_template_or_other_text_is_an_error(text, words):
     (f"command: --requirepass '{SECRET}", "an open quote"),
     ("command: sh -c 'echo appendonly yes > r.conf; redis-server r.conf'", "an operator"),
     ("command: sh -c 'sed -i s/a/b/ r.conf && redis-server r.conf'", "does more than start the server"),
+    ("command: |\n  redis-server \\\n  --appendonly yes", "at the end of a line"),
     ("command: /start.sh", "cannot tell how"),
     ("entrypoint: /start.sh", "cannot tell how"),
     ("image: someone/redis:7.4", "cannot tell how"),

@@ -228,11 +228,12 @@ def test_release_of_a_managed_service_is_tested_with_a_note(version, nearest):
 def test_only_releases_that_were_compared_are_free_of_gaps():
     def has_gap(version):
         return any("does not know" in one for one in warnings(lock_file(version=version)))
-    accepted = [f"{major}.{minor}" for major in range(6, 10) for minor in range(11)]
+    accepted = [f"{major}.{minor}" for major in range(6, 10) for minor in range(14)]
     accepted += ["valkey-7.2"]
-    accepted += [f"valkey-{major}{minor}" for major in (8, 9) for minor in ("", ".0", ".1", ".2")]
+    accepted += [f"valkey-{major}{minor}" for major in (8, 9) for minor in ("", ".0", ".1", ".2", ".3")]
     assert " ".join(one for one in accepted if not has_gap(one)) == (
-        "6.0 6.2 7.0 7.2 7.4 8.0 8.2 8.4 8.6 8.8 valkey-7.2 valkey-8 valkey-8.0 valkey-8.1 valkey-9 valkey-9.0 valkey-9.1")
+        "6.0 6.2 7.0 7.2 7.4 8.0 8.2 8.4 8.6 8.8 8.10 8.12 "
+        "valkey-7.2 valkey-8 valkey-8.0 valkey-8.1 valkey-9 valkey-9.0 valkey-9.1 valkey-9.2")
 
 
 @pytest.mark.parametrize("version, is_known", [("7.2", False), ("7.4", True), ("8.0", True)])

@@ -2,7 +2,8 @@
 
 #include <re2/re2.h>
 
-#include <sstream>
+#include <algorithm>
+#include <boost/algorithm/string/replace.hpp>
 
 namespace holdfast::model {
 namespace {
@@ -66,6 +67,18 @@ std::string expand_nested(std::string_view text, const ShellVariables& variables
   return result += text;
 }
 
+// Undoes the escapes between the double quotes of a .env file. An escaped $ becomes $$.
+std::string without_escapes(std::string_view quoted) {
+  static const std::map<char, std::string> meanings{{'n', "\n"}, {'r', "\r"}, {'t', "\t"},
+                                                    {'$', "$$"}, {'"', "\""}, {'\\', "\\"}};
+  std::string text;
+  for (std::size_t at = 0; at < quoted.size(); ++at) {
+    const bool is_escape = quoted[at] == '\\' && meanings.contains(quoted.at(at + 1));
+    text += is_escape ? meanings.at(quoted[++at]) : std::string(1, quoted[at]);
+  }
+  return text;
+}
+
 }  // namespace
 
 std::string expand_variables(std::string_view text, const ShellVariables& variables) {
@@ -84,17 +97,31 @@ std::optional<std::string> first_placeholder(const std::string& text) {
   return RE2::PartialMatch(text, marked, &name) ? std::optional(name) : std::nullopt;
 }
 
-void read_env_file(std::string_view text, ShellVariables& variables) {
-  static const RE2 assignment(R"re(\s*(?:export\s+)?([\w.-]+)\s*[=:]\s*)re"
-                              R"re((?:'([^']*)'|"((?:\\.|[^"\\])*)"|(.*?))(?:\s+#.*)?\s*)re",
-                              RE2::Latin1);
-  std::istringstream lines{std::string(text)};
-  for (std::string line, name, literal, quoted, plain; std::getline(lines, line);) {
-    if (!RE2::FullMatch(line, assignment, &name, &literal, &quoted, &plain)) continue;
-    static const RE2 escaped(R"(\\(["\\]))");
-    RE2::GlobalReplace(&quoted, escaped, R"(\1)");
-    variables[name] = literal + expand_variables(quoted + plain, variables);
+std::optional<int> read_env_file(std::string_view text, const ShellVariables& outer,
+                                 ShellVariables& variables) {
+  static const RE2 blank(R"((?:\s|#.*)*)", RE2::Latin1),
+      bare_name(R"((?:export\s+)?([\w.\[\]-]+)[ \t\r]*(?:\n|$))", RE2::Latin1),
+      assignment(R"re((?:export\s+)?([\w.\[\]-]+)[ \t]*[=:][ \t]*)re"
+                 R"re((?:'((?s:\\.|[^'\\])*)'|"((?s:\\.|[^"\\])*)"|([^'"\s].*|)\r?(?:\n|$)))re",
+                 RE2::Latin1),
+      comment(R"(\s* #.*|\s+$)", RE2::Latin1);
+  ShellVariables visible = outer;  // These win.
+  visible.insert(variables.begin(), variables.end());
+
+  re2::StringPiece rest(text.data(), text.size());
+  for (std::string name, literal, quoted, plain; RE2::Consume(&rest, blank), !rest.empty();) {
+    if (RE2::Consume(&rest, bare_name, &name)) {
+      if (outer.contains(name)) variables[name] = outer.at(name);
+    } else if (RE2::Consume(&rest, assignment, &name, &literal, &quoted, &plain)) {
+      RE2::Replace(&plain, comment, "");
+      boost::replace_all(literal, R"(\')", "'");
+      variables[name] = literal + expand_variables(without_escapes(quoted) + plain, visible);
+      if (!outer.contains(name)) visible[name] = variables[name];
+    } else {
+      return static_cast<int>(1 + std::count(text.begin(), text.end() - std::ssize(rest), '\n'));
+    }
   }
+  return std::nullopt;
 }
 
 std::optional<std::vector<std::vector<std::string>>> split_commands(std::string_view text,
@@ -103,6 +130,10 @@ std::optional<std::vector<std::vector<std::string>>> split_commands(std::string_
       part(R"re((?s)'([^']*)'|"((?:\\.|[^"\\])*)"|\\\r?\n|\\(.)|([^\s'"\\;&|<>`]+))re",
            RE2::Latin1),
       escaped(R"(\\\r?\n|\\(["\\$]))"), newline("\n");
+  // Only a shell joins lines at a backslash. Compose passes on the line break as a letter.
+  static const RE2 continued(R"(^(?s:'[^']*'|\\[^\r\n]|[^'\\])*\\\r?\n)", RE2::Latin1);
+  if (!is_script && RE2::PartialMatch({text.data(), text.size()}, continued)) return std::nullopt;
+
   std::vector<std::vector<std::string>> commands(1);
   for (re2::StringPiece rest(text.data(), text.size()); !rest.empty();) {
     if (RE2::Consume(&rest, blank)) continue;

@@ -179,18 +179,17 @@ void find_below(const Value& node, std::string_view path, std::vector<const Valu
   }
 }
 
-void list_below(const Value& node, const std::string& prefix, const RE2& key,
-                std::vector<std::string>& paths) {
+void visit_below(const Value& node, const std::string& prefix, const VisitYamlNode& visit) {
   static const RE2 plain(R"([\w.-]{1,63})");  // As long as a name in Kubernetes.
+  const auto enter = [&](const std::string& step, const std::string& key, const Value& child) {
+    if (visit(prefix + step, key, child)) visit_below(child, prefix + step + ".", visit);
+  };
   for (const Member& one : node.members) {
-    if (!RE2::FullMatch(one.key, plain)) continue;
-    if (RE2::FullMatch(one.key, key)) paths.push_back(prefix + one.key);
-    list_below(one.value, prefix + one.key + ".", key, paths);
+    if (RE2::FullMatch(one.key, plain)) enter(one.key, one.key, one.value);
   }
   for (std::size_t i = 0; i < node.items.size(); ++i) {
     const std::string name = name_of_item(node.items[i]);
-    const std::string step = RE2::FullMatch(name, plain) ? name : std::to_string(i);
-    list_below(node.items[i], prefix + step + ".", key, paths);
+    enter(RE2::FullMatch(name, plain) ? name : std::to_string(i), "", node.items[i]);
   }
 }
 
@@ -227,11 +226,8 @@ std::vector<const Value*> find_yaml_nodes(const Value& documents, std::string_vi
   return found;
 }
 
-std::vector<std::string> yaml_paths(const Value& documents, const std::string& key_pattern) {
-  std::vector<std::string> paths;
-  const Value& root = documents.items.size() == 1 ? documents.items.front() : documents;
-  list_below(root, "", RE2(key_pattern), paths);
-  return paths;
+void visit_yaml_nodes(const Value& documents, const VisitYamlNode& visit) {
+  visit_below(documents.items.size() == 1 ? documents.items.front() : documents, "", visit);
 }
 
 }  // namespace holdfast::model

@@ -1,6 +1,7 @@
 // The syntax of YAML, and the paths that name its nodes.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,7 +20,10 @@ std::optional<Value> read_yaml(std::string_view text, const std::string& file, E
 // contain dots. An item of a list, or a document, is selected by its index or its name.
 std::vector<const Value*> find_yaml_nodes(const Value& documents, std::string_view path);
 
-// Returns the path of each key that matches the regular expression.
-std::vector<std::string> yaml_paths(const Value& documents, const std::string& key_pattern);
+// Calls `visit` for each node that a path can name, with that path and the node's key. An item of a
+// list has no key. If `visit` returns false, the node's children are skipped.
+using VisitYamlNode =
+    std::function<bool(const std::string& path, const std::string& key, const Value& node)>;
+void visit_yaml_nodes(const Value& documents, const VisitYamlNode& visit);
 
 }  // namespace holdfast::model

@@ -1,5 +1,7 @@
 #include "scenarios/src/model/read/compose_service.h"
 
+#include <re2/re2.h>
+
 #include <algorithm>
 #include <boost/algorithm/string.hpp>
 #include <ranges>
@@ -12,10 +14,10 @@ namespace {
 // Ends a cycle of `extends`. No real service has as many parts.
 constexpr int kMostComposeParts = 16;
 
-// Returns the place of a path in a Compose file, or nothing if it depends on the machine.
-std::filesystem::path project_path(const std::filesystem::path& folder, const std::string& path) {
-  if (path.empty() || path.find_first_of("/~") == 0 || first_placeholder(path)) return {};
-  return (folder / path).lexically_normal();
+// Returns true for a path of the host that a reboot empties on many systems.
+bool is_temporary(const std::string& path) {
+  static const RE2 folders("/(dev/shm|run|var/run|tmp)(/.*)?");
+  return RE2::FullMatch(path, folders);
 }
 
 }  // namespace
@@ -26,7 +28,14 @@ ComposeService::ComposeService(const std::vector<std::string>& paths, const std:
       errors_(errors),
       project_(folder_of(paths.front())),
       origin_{paths.front(), 1, 1} {
-  for (const std::string& path : paths) add_layers(path, name, project_, origin_);
+  for (const std::string& path : paths) {
+    add_layers(path, name, project_, origin_);
+    const Value* const documents =
+        errors.empty() ? files.documents(path, origin_, errors) : nullptr;
+    for (std::size_t i = 0; documents != nullptr && i < documents->items.size(); ++i) {
+      documents_.push_back(&documents->items[i]);
+    }
+  }
   if (!layers_.empty()) origin_ = layers_.back().service->origin;
 }
 
@@ -35,7 +44,6 @@ void ComposeService::add_layers(const std::string& path, const std::string& name
   const Value* const documents = files_.documents(path, origin, errors_);
   if (documents == nullptr) return;
 
-  const std::size_t before = layers_.size();
   for (const Value& document : documents->items) {
     const Value* const services = document.find("services");
     const Value* const service = services == nullptr ? nullptr : untagged(services->find(name));
@@ -51,12 +59,14 @@ void ComposeService::add_layers(const std::string& path, const std::string& name
       const std::string file = text(base->find("file"));
       if (!check_resolved({base->origin, other + file}, errors_)) return;
       const std::string next = file.empty() ? path : (folder / file).lexically_normal().string();
+      const std::size_t before = layers_.size();
       add_layers(next, other, file.empty() ? folder.string() : folder_of(next), base->origin);
+      if (layers_.size() == before && errors_.empty()) {
+        errors_.add(base->origin, R"("{}" lacks the service that this names; correct the name)",
+                    next);
+      }
     }
-    layers_.push_back({&document, service, folder});
-  }
-  if (layers_.size() == before && errors_.empty()) {
-    errors_.add(origin, R"("{}" lacks the service that this names; correct the name)", path);
+    layers_.push_back({service, folder});
   }
 }
 
@@ -83,14 +93,22 @@ std::span<const Value> ComposeService::items(const Layer& layer, std::string_vie
   return value->type == Value::Type::array ? std::span(value->items) : std::span(value, 1);
 }
 
+std::vector<const Value*> ComposeService::parts() const {
+  std::vector<const Value*> all;
+  std::ranges::transform(layers_, std::back_inserter(all), &Layer::service);
+  return all;
+}
+
+const ShellVariables& ComposeService::variables() {
+  if (variables_) return *variables_;
+  variables_ = ShellVariables{{"PWD", "."}};
+  const std::string file = project_ / ".env";
+  if (is_file(file)) files_.read_variables(file, origin_, {}, *variables_, errors_);
+  return *variables_;
+}
+
 std::string ComposeService::expand(const std::string& text) {
-  if (text.find('$') == text.npos) return text;
-  if (!variables_) {
-    variables_ = ShellVariables{{"PWD", "."}};
-    const std::string file = project_ / ".env";
-    if (is_file(file)) read_env_file(files_.text(file, origin_, errors_).value_or(""), *variables_);
-  }
-  return expand_variables(text, *variables_);
+  return text.find('$') == text.npos ? text : expand_variables(text, variables());
 }
 
 std::string ComposeService::text(const Value* scalar) {
@@ -117,7 +135,12 @@ ShellVariables ComposeService::environment(bool are_needed) {
       const bool is_required = are_needed && text(item.find("required")) != "false";
       if (!is_required && !is_file(file)) continue;
       if (!check_resolved({item.origin, name}, errors_)) continue;
-      read_env_file(files_.text(file, item.origin, errors_).value_or(""), all);
+      if (item.find("format") != nullptr) {
+        errors_.add(
+            item.origin,
+            "Holdfast does not read this format; name the saved output of docker compose config");
+      }
+      files_.read_variables(file, item.origin, variables(), all, errors_);
     }
   }
 
@@ -139,48 +162,62 @@ ShellVariables ComposeService::environment(bool are_needed) {
   return all;
 }
 
+std::filesystem::path ComposeService::project_path(const std::filesystem::path& folder,
+                                                   const std::string& path) const {
+  if (path.empty() || path.starts_with('~') || first_placeholder(path)) return {};
+  if (!path.starts_with('/')) return (folder / path).lexically_normal();
+
+  // `docker compose config` makes each path absolute.
+  const std::string name = files_.name_of(path);
+  return name.starts_with("..") ? "" : std::filesystem::path(files_.folder()) / name;
+}
+
+const Value* ComposeService::defined(const std::string& section, const std::string& name,
+                                     const std::vector<std::string>& path) {
+  used_.emplace(section, name);
+  std::vector<std::string> keys{section, name};
+  keys.insert(keys.end(), path.begin(), path.end());
+  for (const Value* value : documents_ | std::views::reverse) {
+    for (const std::string& key : keys) {
+      value = value == nullptr ? nullptr : untagged(value->find(key));
+    }
+    if (value != nullptr) return value;
+  }
+  return nullptr;
+}
+
 Mount ComposeService::volume(const Value& item, const Layer& layer) {
-  const auto is_tmpfs = [this](const std::string& name) {
-    return std::ranges::any_of(layers_, [&](const Layer& one) {
-      const Value* value = one.document;
-      for (const std::string& key :
-           std::vector<std::string>{"volumes", name, "driver_opts", "type"}) {
-        if (value != nullptr) value = value->find(key);
-      }
-      return text(value) == "tmpfs";
-    });
-  };
-  if (item.type == Value::Type::object) {
-    const std::string type = text(item.find("type"));
-    return {.target = text(item.find("target")),
-            .source = project_path(layer.folder, type == "bind" ? text(item.find("source")) : ""),
-            .is_in_memory = type == "tmpfs" || is_tmpfs(text(item.find("source")))};
+  std::string type = text(item.find("type")), source = text(item.find("source"));
+  std::string target = text(item.find("target"));
+  if (item.type != Value::Type::object) {
+    // This is SOURCE:TARGET:MODE, or TARGET. The name of a volume has no slash, and no dot in
+    // front.
+    std::vector<std::string> parts;
+    const std::string line = text(&item);
+    boost::split(parts, line, [](char byte) { return byte == ':'; });
+    if (parts.size() == 1) return {.target = line};
+    std::tie(source, target) = std::tie(parts[0], parts[1]);
+    type = source.find_first_of("./~") == 0 ? "bind" : "volume";
   }
 
-  // This is SOURCE:TARGET:MODE, or TARGET. The name of a volume does not start with a dot.
-  std::vector<std::string> parts;
-  const std::string line = text(&item);
-  boost::split(parts, line, [](char byte) { return byte == ':'; });
-  if (parts.size() == 1) return {.target = line};
-  return {.target = parts[1],
-          .source = project_path(layer.folder, line.starts_with('.') ? parts[0] : ""),
-          .is_in_memory = is_tmpfs(parts[0])};
+  Mount mount{target};
+  if (type == "bind") mount.source = project_path(layer.folder, source);
+  if (type == "volume") {
+    type = text(defined("volumes", source, {"driver_opts", "type"}));
+    source = text(defined("volumes", source, {"driver_opts", "device"}));
+  }
+  mount.is_temporary =
+      type == "tmpfs" || type == "ramfs" || (mount.source.empty() && is_temporary(source));
+  return mount;
 }
 
 Mount ComposeService::config(const Value& item, const std::string& section) {
   const std::string name = text(item.type == Value::Type::object ? item.find("source") : &item);
   const std::string target = text(item.find("target"));
   const std::filesystem::path start = section == "secrets" ? "/run/secrets" : "/";
-  Mount mount{start / (target.empty() ? name : target)};
-
-  for (const Layer& one : layers_) {
-    const Value* const all = one.document->find(section);
-    const Value* const definition = all == nullptr ? nullptr : all->find(name);
-    if (definition == nullptr) continue;
-    mount.source = project_path(one.folder, text(definition->find("file")));
-    mount.content = definition->find("content");
-  }
-  return mount;
+  return {start / (target.empty() ? name : target),
+          project_path(project_, text(defined(section, name, {"file"}))),
+          defined(section, name, {"content"})};
 }
 
 std::vector<Mount> ComposeService::mounts() {
@@ -189,7 +226,7 @@ std::vector<Mount> ComposeService::mounts() {
     for (const Value& item : items(layer, "volumes")) all.push_back(volume(item, layer));
     for (const Value& item : items(layer, "tmpfs")) {
       const std::string line = text(&item);
-      all.push_back({.target = line.substr(0, line.find(':')), .is_in_memory = true});
+      all.push_back({.target = line.substr(0, line.find(':')), .is_temporary = true});
     }
     for (const std::string section : {"configs", "secrets"}) {
       for (const Value& item : items(layer, section)) all.push_back(config(item, section));

@@ -126,7 +126,10 @@ class EntryPoint {
   CommandWords of_stack() {
     CommandWords all;
     if (has_file("/redis-stack.conf")) append(all, "/redis-stack.conf");
-    append(all, service_.environment(true)["REDIS_ARGS"]);
+    ShellVariables variables = service_.environment(true);
+    append(all, "--dir " +
+                    (variables["REDIS_DATA_DIR"].empty() ? "/data" : variables["REDIS_DATA_DIR"]));
+    append(all, variables["REDIS_ARGS"]);
     return all;
   }
 
@@ -186,24 +189,6 @@ class EntryPoint {
   Errors& errors_;
 };
 
-// Compose applies compose.override.yaml by itself, but production often runs without it.
-void warn_of_override(const std::vector<std::string>& layers, const std::string& name,
-                      const Origin& origin, YamlFiles& files) {
-  for (const char* extension : {".override.yaml", ".override.yml"}) {
-    const std::string path = std::filesystem::path(layers.front()).replace_extension(extension);
-    if (layers.size() > 1 || !is_file(path)) continue;
-    Errors ignored;
-    const ComposeService other({path}, name, files, ignored);
-    for (const char* key : {"image", "build", "entrypoint", "command", "environment", "env_file",
-                            "volumes", "configs", "tmpfs"}) {
-      if (other.find(key) == nullptr) continue;
-      files.warn(origin, fmt::format(R"(warning: {} also configures {}; if you deploy that file, )"
-                                     R"(add it to "config")",
-                                     path, name));
-    }
-  }
-}
-
 }  // namespace
 
 std::vector<std::string> compose_services(const Value& documents) {
@@ -233,11 +218,16 @@ std::vector<std::string> redis_services(const std::string& file, YamlFiles& file
   return names;
 }
 
-ServerStart read_compose_service(const std::vector<std::string>& layers, const std::string& name,
-                                 const Origin& origin, YamlFiles& files, Errors& errors) {
-  ComposeService service(layers, name, files, errors);
+ServerStart read_compose_service(ComposeService& service, Errors& errors) {
   const Image image = errors.empty() ? read_image(service, errors) : Image();
   ServerStart config{{}, image.release, service.mounts()};
+  const bool is_official = image.maker == Image::Maker::official;
+  if (!is_official && image.maker != Image::Maker::unknown) config.working_folder = "/";
+  // Of the images that Holdfast knows, only those of Redis up to 8.4 have a VOLUME.
+  static const RE2 with_volume(R"([67](\..*)?|8\.[024](\..*)?)");
+  if (is_official && RE2::FullMatch(image.release.version, with_volume)) {
+    config.mounts.insert(config.mounts.begin(), {"/data"});
+  }
   config.working_folder /= service.text(service.find("working_dir"));
   if (!errors.empty()) return config;
 
@@ -253,7 +243,6 @@ ServerStart read_compose_service(const std::vector<std::string>& layers, const s
     config.flags.insert(config.flags.begin(), lines.begin(), lines.end());
     config.file.reset();
   }
-  warn_of_override(layers, name, origin, files);
   return config;
 }
 

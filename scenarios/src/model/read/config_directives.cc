@@ -61,6 +61,7 @@ constexpr auto kDirectives = std::to_array<DirectiveInfo>({
     {"master-reboot-down-after-period", Use::gap, "0", kRestart},
     {"key-load-delay", Use::gap, {}, kRestart | kFailover},
     {"rdb-key-save-delay", Use::gap, {}, kRestart | kFailover},
+    {"preload-file", Use::hidden_gap, {}, kRestart},
     {"lua-replicate-commands", Use::gap, "yes", kRestart | kFailover},
 
     // These change what a replica has, or how soon a failure is noticed and repaired.
@@ -69,6 +70,8 @@ constexpr auto kDirectives = std::to_array<DirectiveInfo>({
     {"repl-rdb-channel", Use::gap, "yes", kFailover},
     {"dual-channel-replication-enabled", Use::gap, "no", kFailover},
     {"replica-ignore-maxmemory", Use::gap, {}, kFailover},
+    {"repl-compression", Use::gap, "0", kFailover},
+    {"cluster-replica-priority", Use::gap, "0", kClusterFailover},
     {"hz", Use::gap, {}, kFailover},
     {"cluster-allow-reads-when-down", Use::gap, {}, kClusterFailover},
     {"cluster-allow-pubsubshard-when-down", Use::gap, {}, kClusterFailover},
@@ -78,8 +81,9 @@ constexpr auto kDirectives = std::to_array<DirectiveInfo>({
     {"include", Use::hidden_gap, {}, kRestart | kEviction | kFailover | kSlotMigration},
 
     // These can change what any command does.
-    {"import-mode", Use::gap, "no", kAllRuns},     // Valkey then expires no key.
-    {"active-replica", Use::gap, "no", kAllRuns},  // KeyDB then has several masters.
+    {"import-mode", Use::gap, "no", kAllRuns},         // Valkey then expires no key.
+    {"maxclients-reserved", Use::gap, "0", kAllRuns},  // Valkey then refuses clients sooner.
+    {"active-replica", Use::gap, "no", kAllRuns},      // KeyDB then has several masters.
     {"user", Use::hidden_gap, {}, kAllRuns},
     {"aclfile", Use::hidden_gap, {}, kAllRuns},
     {"loadmodule", Use::hidden_gap, {}, kAllRuns},
@@ -178,6 +182,7 @@ bool acts_as_default(const DirectiveInfo& info, const std::string& value) {
   // The row `restart` has a kill and a shutdown. Only `save` can keep more than those do.
   static const RE2 saves(R"(\bsave\b)");
   if (info.name.starts_with("shutdown-on-")) return !RE2::PartialMatch(value, saves);
+  if (info.name == "repl-compression" && value == "no") return true;  // Valkey's word for 0.
   return value == info.default_value();
 }
 

@@ -63,14 +63,19 @@ class ConfigReader {
         errors_(errors),
         yaml_files_(folder_, scenario) {}
 
-  void add(std::span<const Value> items) {
-    while (!items.empty()) {
+  // `of_all_servers` has the items of every "config" in the file.
+  void add(std::vector<Value> own, std::span<const Value> of_all_servers) {
+    const Mentioned mentioned = find_mentioned(of_all_servers, yaml_files_);
+    if (std::erase_if(own, leaves_out) > 0 && own.empty()) {
+      errors_.add(origin_, R"("config" only leaves things out; add what configures the server)");
+    }
+    for (std::span<const Value> items = own; !items.empty();) {
       has_save_points_ = is_after_include_ = false;
       const Value& item = items.front();
       if (!points_into_yaml(item)) {
         add_item(item);
         items = items.subspan(1);
-      } else if (const auto config = read_yaml_config(items, yaml_files_, errors_)) {
+      } else if (const auto config = read_yaml_config(items, mentioned, yaml_files_, errors_)) {
         add_yaml(*config, item);
       }
       has_earlier_file_ |= item.type == Value::Type::string;
@@ -84,11 +89,16 @@ class ConfigReader {
                   R"(this makes the server a replica; add "replica_of" to {}, or name the master)",
                   server_);
     }
-    if (!image_ || has_chosen_version || !take_image_release(*image_, server, errors_)) return;
-    yaml_files_.warn(image_->origin,
-                     fmt::format(R"(warning: the image has no version, so Holdfast assumes "{}"; )"
-                                 R"(give it a tag, or give the server a "version")",
-                                 image_->version));
+    if (!image_ || has_chosen_version) return;
+    const std::string assumed = take_image_release(*image_, server, errors_);
+    if (assumed.empty()) return;
+    yaml_files_.warn(
+        image_->origin,
+        fmt::format(
+            R"(note: the image's tag floats, so Holdfast assumes {}, the newest such release )"
+            R"(that it knows; )"
+            R"(if yours is another, give the server a "version")",
+            assumed));
   }
 
   // `version` is the server's, or null.
@@ -171,8 +181,19 @@ class ConfigReader {
       replica_flag_ = one.origin;
       if (boost::iequals(one.arguments.front(), "no")) replica_flag_.reset();
     }
-    // A container that stops loses its tmpfs.
-    if (!config.locate(data).is_in_memory) return;
+    const Mount mount = config.locate(data);
+    if (!config.release || (!mount.target.empty() && !mount.is_temporary)) return;
+    // A container loses its tmpfs when it stops, and its own files when it is replaced.
+    if (!values_.contains("save") || !values_["save"].text.empty() ||
+        (values_.contains("appendonly") && values_["appendonly"].text == "yes")) {
+      yaml_files_.warn(
+          config.release->origin,
+          fmt::format(
+              "note: {} keeps its data on no lasting volume, so it is tested without persistence; "
+              "to keep the data, mount a volume at {:.60}",
+              server_,
+              (config.working_folder / data / "").lexically_normal().parent_path().string()));
+    }
     set("appendonly", "no", item.origin);
     set("save", "", item.origin);
   }
@@ -427,11 +448,20 @@ void include_configs(const std::map<std::string, std::string>& overrides, Value&
                      Scenario& scenario, Errors& errors) {
   Value* const servers = document.find("servers");
   if (servers == nullptr) return;
+  const auto items_of = [](const Value& config) {
+    return config.items.empty() ? std::vector{config} : config.items;
+  };
+  std::vector<Value> all_items;
+  for (const Member& server : servers->members) {
+    const Value* const config = server.value.find("config");
+    if (config != nullptr) std::ranges::move(items_of(*config), std::back_inserter(all_items));
+  }
+
   for (Member& server : servers->members) {
     Value* const config = server.value.find("config");
     if (config == nullptr) continue;
     ConfigReader reader(server.key, config->origin, scenario, errors);
-    reader.add(config->items.empty() ? std::span(config, 1) : std::span(config->items));
+    reader.add(items_of(*config), all_items);
     // This may move the server's members. --set may try another version than the image has.
     reader.complete(server.value, overrides.contains("/servers/" + server.key + "/version"));
 

@@ -20,8 +20,9 @@ CommandWords last_command(const CommandWord& text, bool is_script, Errors& error
   const auto commands = split_commands(text.text, is_script);
   if (!commands) {
     errors.add(text.origin,
-               "this command has an open quote, or an operator such as | or >; quote that, or "
-               "move the directives into a file");
+               "this command has an open quote, an operator such as | or >, or a \\ at the end of "
+               "a line, which "
+               "only a shell reads; correct that, or move the directives into a file");
     return {};
   }
 
@@ -121,7 +122,10 @@ ServerArguments read_server_arguments(CommandWords words, Errors& errors) {
 
   for (const CommandWord& word : words) {
     if (&word != &words.front() && !word.text.starts_with("--")) {
-      all.flags.back().arguments.push_back(word.text);
+      // Redis splits the argument of `save` again, which removes the quotes that a script has kept.
+      const bool is_empty =
+          all.flags.back().name == "save" && (word.text == R"("")" || word.text == "''");
+      all.flags.back().arguments.push_back(is_empty ? "" : word.text);
       continue;
     }
 

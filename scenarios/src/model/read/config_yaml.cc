@@ -17,7 +17,7 @@ struct YamlPointer {
 };
 
 std::optional<YamlPointer> yaml_pointer(const Value& item) {
-  static const RE2 form(R"((?is)(.*?\.ya?ml)(?:#(.*))?)");
+  static const RE2 form(R"((?is)!?(.*?\.ya?ml)(?:#(.*))?)");
   YamlPointer pointer;
   if (!RE2::FullMatch(item.text, form, &pointer.file, &pointer.path)) return std::nullopt;
   return pointer;
@@ -29,7 +29,11 @@ std::string what_to_name(const YamlPointer& pointer, const Value& documents,
   constexpr std::size_t kMostListed = 8;
   if (paths.empty()) paths = compose_services(documents);
   if (paths.empty()) {
-    paths = yaml_paths(documents, R"((?i).*(config(uration|map)?|\.conf|flags|args|command))");
+    static const RE2 likely(R"((?i).*(config(uration|map)?|\.conf|flags|args|command))");
+    visit_yaml_nodes(documents, [&](const std::string& path, const std::string& key, const Value&) {
+      if (RE2::FullMatch(key, likely)) paths.push_back(path);
+      return true;
+    });
   }
   if (paths.empty()) return "after #, name a Compose service, or the key of directives or flags";
   const auto first = paths | std::views::take(kMostListed);
@@ -58,12 +62,33 @@ std::optional<YamlTarget> find_target(const Value& item, YamlFiles& files, Error
   if (nodes.size() == 1) return YamlTarget{file, "", nodes.front()};
 
   const std::vector<std::string> servers = redis_services(file, files);
+  if (const auto includes = find_yaml_nodes(*documents, "include");
+      servers.empty() && !includes.empty()) {
+    errors.add(includes.front()->origin,
+               "Holdfast does not read include; name the saved output of docker compose config");
+    return std::nullopt;
+  }
   if (pointer.path.empty() && servers.size() == 1) return YamlTarget{file, servers.front()};
   const char* const problem = nodes.empty() ? "names nothing in the file" : "names several nodes";
   errors.add(item.origin, R"("{}" {}; {})", item.text,
              pointer.path.empty() ? "needs # and the part that configures the server" : problem,
              what_to_name(pointer, *documents, servers));
   return std::nullopt;
+}
+
+// Returns the item's file if that overrides the service. It may change only a volume or a config.
+std::optional<std::string> overriding_file(const Value& item, const YamlTarget& first,
+                                           YamlFiles& files) {
+  const auto pointer = yaml_pointer(item);
+  if (!pointer) return std::nullopt;
+  Errors ignored;  // They are reported when the item is read by itself.
+  const auto target = find_target(item, files, ignored);
+  if (target) return target->service == first.service ? std::optional(target->file) : std::nullopt;
+  const bool names_service =
+      pointer->path == first.service || pointer->path == "services." + first.service;
+  return names_service
+             ? std::optional<std::string>(std::filesystem::path(files.folder()) / pointer->file)
+             : std::nullopt;
 }
 
 // Reads a mapping such as `maxmemory-policy: volatile-lru`.
@@ -106,7 +131,27 @@ ServerStart read_node(const Value& node, Errors& errors) {
 
 bool points_into_yaml(const Value& item) { return yaml_pointer(item).has_value(); }
 
-std::optional<ServerStart> read_yaml_config(std::span<const Value>& items, YamlFiles& files,
+bool leaves_out(const Value& item) { return item.text.starts_with('!') && points_into_yaml(item); }
+
+Mentioned find_mentioned(std::span<const Value> items, YamlFiles& files) {
+  Mentioned all;
+  for (const Value& item : items) {
+    const auto pointer = yaml_pointer(item);
+    if (!pointer) continue;
+    const std::string file = std::filesystem::path(files.folder()) / pointer->file;
+    if (leaves_out(item) && pointer->path.empty()) all.left_out_files.insert(files.name_of(file));
+
+    Errors ignored;  // What is left out need not exist, and the rest is reported when it is read.
+    const Value* const documents =
+        pointer->path.empty() ? nullptr : files.documents(file, item.origin, ignored);
+    if (documents == nullptr) continue;
+    for (const Value* node : find_yaml_nodes(*documents, pointer->path)) all.nodes.insert(node);
+  }
+  return all;
+}
+
+std::optional<ServerStart> read_yaml_config(std::span<const Value>& items,
+                                            const Mentioned& mentioned, YamlFiles& files,
                                             Errors& errors) {
   Errors own;
   const Origin& origin = items.front().origin;
@@ -116,17 +161,26 @@ std::optional<ServerStart> read_yaml_config(std::span<const Value>& items, YamlF
   ServerStart config;
   if (target && target->node != nullptr) {
     config = read_node(*target->node, own);
+    if (own.empty()) check_other_keys(target->file, mentioned, files, own);
   } else if (target) {
     std::vector<std::string> layers{target->file};
-    for (; !items.empty() && points_into_yaml(items.front()); items = items.subspan(1)) {
-      const auto next = find_target(items.front(), files, own);
-      if (!next || next->service != target->service) break;
-      layers.push_back(next->file);
+    for (; !items.empty(); items = items.subspan(1)) {
+      const auto file = overriding_file(items.front(), *target, files);
+      if (!file) break;
+      layers.push_back(*file);
     }
-    config = read_compose_service(layers, target->service, origin, files, own);
+    ComposeService service(layers, target->service, files, own);
+    config = read_compose_service(service, own);
+    if (own.empty()) {
+      check_compose_project(service, target->service, layers, origin, mentioned, files, own);
+    }
   }
   if (own.empty()) return config;
-  errors.add(own.sorted().front());  // The others may only follow from it.
+  // The others may only follow from it. Each item of one file finds the same unread keys.
+  if (const ParseError first = own.sorted().front();
+      std::ranges::count(errors.sorted(), first.message, &ParseError::message) == 0) {
+    errors.add(first);
+  }
   return std::nullopt;
 }
 

@@ -20,7 +20,7 @@ constexpr auto kHarmlessNames = std::to_array<std::string_view>({
     "cluster-announce-human-nodename cluster-announce-ip cluster-announce-port "
     "cluster-announce-tls-port cluster-preferred-endpoint-type cluster-blacklist-ttl "
     "cluster-config-file myid current-epoch config-epoch leader-epoch known-replica known-slave "
-    "known-sentinel notification-script client-reconfig-script",
+    "known-sentinel notification-script client-reconfig-script cluster-bus-port-protected-mode",
 
     // A wrong credential, or a missing database, fails at the first attempt and without any fault.
     "requirepass masterauth masteruser primaryauth primaryuser auth-pass auth-user databases "
@@ -35,7 +35,8 @@ constexpr auto kHarmlessNames = std::to_array<std::string_view>({
     "client-query-buffer-limit proto-max-bulk-len cluster-link-sendbuf-limit busy-reply-threshold "
     "stop-writes-on-bgsave-error replica-ignore-disk-write-errors propagation-error-behavior "
     "repl-disable-tcp-nodelay replica-full-sync-buffer-limit cluster-config-save-behavior "
-    "max-new-connections-per-cycle max-new-tls-connections-per-cycle rdb-version-check",
+    "max-new-connections-per-cycle max-new-tls-connections-per-cycle rdb-version-check "
+    "repl-throttling-enabled maxmemory-scripts",
 
     // A simulated shutdown never waits for replicas, which is the worst case.
     "shutdown-timeout",
@@ -43,6 +44,9 @@ constexpr auto kHarmlessNames = std::to_array<std::string_view>({
     // A replica moves only to a master that has none left. The row `split brain` also has a form in
     // which the new master gets replicas again.
     "cluster-allow-replica-migration cluster-migration-barrier",
+
+    // This matters only together with `repl-compression`, which is a gap.
+    "repl-compression-max-latency",
 
     // These tune atomic slot migration. The fault `migrate_slot` is the other kind, with SETSLOT.
     "cluster-slot-migration-handoff-max-lag-bytes cluster-slot-migration-write-pause-timeout "
@@ -56,7 +60,8 @@ constexpr auto kHarmlessNames = std::to_array<std::string_view>({
     "rdb-save-incremental-fsync aof-rewrite-incremental-fsync aof-use-rdb-preamble "
     "aof-timestamp-enabled aof-disable-auto-gc auto-aof-rewrite-min-size "
     "auto-aof-rewrite-percentage aof-load-corrupt-tail-max-size aof-load-broken "
-    "aof-load-broken-max-size sanitize-dump-payload",
+    "aof-load-broken-max-size sanitize-dump-payload backupdirname backup-sealed-ttl "
+    "config-rewrite-source-aware forkless-infrastructure-enabled forkless-policy",
 
     // When memory is freed. No command sees a key after its deletion or its expiry.
     "lazyfree-lazy-eviction lazyfree-lazy-expire lazyfree-lazy-server-del lazyfree-lazy-user-del "
@@ -73,14 +78,16 @@ constexpr auto kHarmlessNames = std::to_array<std::string_view>({
     "zset-max-listpack-value hll-sparse-max-bytes stream-node-max-bytes stream-node-max-entries "
     "stream-idmp-duration stream-idmp-maxsize array-slice-size array-sparse-kmax "
     "array-sparse-kmin vset-force-single-threaded-execution hash-seed locale-collate "
-    "gopher-enabled",
+    "gopher-enabled bitmap-default-roaring hash-max-template-entries hash-min-template-entries "
+    "hash-rdb-load-max-template-entries hash-rdb-load-min-template-entries "
+    "hash-rdb-load-template-disassembly-threshold",
 
     // The process and its speed. Commands still run one at a time, and "network" has their latency.
     "daemonize supervised pidfile set-proc-title proc-title-template oom-score-adj "
     "oom-score-adj-values disable-thp io-threads io-threads-do-reads events-per-io-thread "
     "lookahead prefetch-batch-max-size server_cpulist server-cpulist bio_cpulist bio-cpulist "
     "aof_rewrite_cpulist aof-rewrite-cpulist bgsave_cpulist bgsave-cpulist socket-mark-id mptcp "
-    "repl-mptcp",
+    "repl-mptcp io-threads-client-types priority-subnets priority-preemptive-poll-interval-us",
 
     // Logs, statistics and commands for operators.
     "logfile loglevel log-format log-timestamp-format syslog-enabled syslog-facility syslog-ident "
@@ -92,7 +99,8 @@ constexpr auto kHarmlessNames = std::to_array<std::string_view>({
     "commandlog-reply-larger-than commandlog-large-reply-max-len latency-monitor-threshold "
     "latency-tracking latency-tracking-info-percentiles key-memory-histograms "
     "cluster-slot-stats-enabled cluster-compatibility-sample-ratio extended-redis-compatibility "
-    "enable-debug-command enable-module-command enable-protected-configs",
+    "enable-debug-command enable-module-command enable-protected-configs off-cpu-tracking "
+    "stream-stats hotkeys-sampling-percentage hotkeys-top-k hotkeys-window-seconds",
 });
 
 constexpr auto kHarmlessPrefixes = std::to_array<std::string_view>({
@@ -107,6 +115,8 @@ constexpr auto kHarmlessPrefixes = std::to_array<std::string_view>({
     "cf-",
     "ts-",
     "json.",
+    "json-",
+    "cms-",
 });
 
 }  // namespace

@@ -26,8 +26,9 @@ constexpr Series valkey_series(int major, int minor) { return {true, major, mino
 constexpr std::array kKnownSeries{redis_series(6, 0),  redis_series(6, 2),  redis_series(7, 0),
                                   redis_series(7, 2),  redis_series(7, 4),  redis_series(8, 0),
                                   redis_series(8, 2),  redis_series(8, 4),  redis_series(8, 6),
-                                  redis_series(8, 8),  valkey_series(7, 2), valkey_series(8, 0),
-                                  valkey_series(8, 1), valkey_series(9, 0), valkey_series(9, 1)};
+                                  redis_series(8, 8),  redis_series(8, 10), redis_series(8, 12),
+                                  valkey_series(7, 2), valkey_series(8, 0), valkey_series(8, 1),
+                                  valkey_series(9, 0), valkey_series(9, 1), valkey_series(9, 2)};
 
 // Successive series have differed in persistence, replication and elections. They have all kept
 // the meaning of the commands on a running master.
@@ -133,13 +134,13 @@ std::string newest_release(bool is_valkey) {
   return newest;
 }
 
-bool take_image_release(const ImageRelease& image, Value& server, Errors& errors) {
+std::string take_image_release(const ImageRelease& image, Value& server, Errors& errors) {
   Value* const own = server.find("version");
   if (image.version.empty()) {
-    if (own != nullptr) return false;
+    if (own != nullptr) return "";
     errors.add(image.origin,
                R"(this service's image does not tell its release; give the server a "version")");
-    return false;
+    return "";
   }
 
   const Value version{
@@ -147,10 +148,13 @@ bool take_image_release(const ImageRelease& image, Value& server, Errors& errors
   const auto found = read_release(version, errors);
   if (own == nullptr) {
     server.members.push_back({"version", image.origin, version});
-    return image.is_assumed;
+    if (!found || (found->minor && !image.is_assumed)) return "";
+    const Series series = series_of(*found);
+    return fmt::format("{} {}.{}", series.is_valkey ? "Valkey" : "Redis", series.major,
+                       series.minor);
   }
   const auto declared = read_release(*own, errors);
-  if (!found || !declared) return false;
+  if (!found || !declared) return "";
 
   const auto differ = [](std::optional<int> a, std::optional<int> b) { return a && b && a != b; };
   const bool has_other_number = found->major != declared->major ||
@@ -163,7 +167,7 @@ bool take_image_release(const ImageRelease& image, Value& server, Errors& errors
   } else if (!image.is_assumed && found->text.size() > declared->text.size()) {
     *own = version;
   }
-  return false;
+  return "";
 }
 
 void apply_release(const Release& release, ServerSpec& server, std::vector<ModelGap>& gaps) {
@@ -176,6 +180,9 @@ void apply_release(const Release& release, ServerSpec& server, std::vector<Model
   if (series == redis_series(6, 2) && patch < 7) server.early = sim::EarlyRelease::redis_6_2_6;
   if (series == redis_series(7, 4)) server.early = sim::EarlyRelease::redis_7_4;
   if (series == valkey_series(8, 0)) server.early = sim::EarlyRelease::valkey_8_0;
+  if (series.is_valkey && std::pair(series.major, series.minor) >= std::pair(9, 2)) {
+    server.early = sim::EarlyRelease::valkey_9_2;
+  }
 
   const auto add = [&](Circumstances touches, std::string reason, std::string advice) {
     gaps.push_back({.touches = touches,

@@ -33,8 +33,9 @@ struct ImageRelease {
   Origin origin = {};
 };
 // Gives the object of a server the image's "version", unless its own is more precise. Reports a
-// contradiction, and a version that neither has. Returns true if it has taken an assumed one.
-bool take_image_release(const ImageRelease& image, Value& server, Errors& errors);
+// contradiction, and a version that neither has. If it has taken that of a floating tag, returns
+// the release that this stands for, as in "Redis 8.12". Otherwise returns "".
+std::string take_image_release(const ImageRelease& image, Value& server, Errors& errors);
 
 // Sets the server's version to the one that simulates the release. Adds a gap for
 // each difference that remains.

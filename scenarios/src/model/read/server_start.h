@@ -13,14 +13,14 @@ struct Mount {
   std::filesystem::path target;
   std::filesystem::path source = {};  // Empty unless it is a part of the project.
   const Value* content = nullptr;     // The text of a file that the Compose file contains.
-  bool is_in_memory = false;
+  bool is_temporary = false;          // It is in memory, or a reboot may empty it.
 };
 
 // How a server is started. Its `flags` also have the directives of a block.
 struct ServerStart : ServerArguments {
   std::optional<ImageRelease> release = {};  // Only for a Compose service.
   std::vector<Mount> mounts = {};
-  std::filesystem::path working_folder = "/data";  // That of the images.
+  std::filesystem::path working_folder = "/data";  // That of the official images.
 
   // Returns the mount that has a path of the container, with `source` extended to that path.
   Mount locate(const std::filesystem::path& path) const;

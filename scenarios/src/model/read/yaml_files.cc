@@ -15,10 +15,27 @@ std::optional<std::string> YamlFiles::text(const std::string& path, const Origin
 }
 
 const Value* YamlFiles::documents(const std::string& path, const Origin& origin, Errors& errors) {
-  if (const auto known = documents_.find(path); known != documents_.end()) return &known->second;
+  const std::string name = name_of(path);
+  if (const auto known = documents_.find(name); known != documents_.end()) return &known->second;
   const auto yaml = text(path, origin, errors);
   auto all = yaml ? read_yaml(*yaml, path, errors) : std::nullopt;
-  return all ? &(documents_[path] = std::move(*all)) : nullptr;
+  return all ? &(documents_[name] = std::move(*all)) : nullptr;
+}
+
+void YamlFiles::read_variables(const std::string& path, const Origin& origin,
+                               const ShellVariables& outer, ShellVariables& variables,
+                               Errors& errors) {
+  if (const auto line = read_env_file(text(path, origin, errors).value_or(""), outer, variables)) {
+    errors.add(Origin{path, *line, 1},
+               "this is no assignment, or has an open quote; write NAME=VALUE");
+  }
+}
+
+std::string YamlFiles::name_of(const std::filesystem::path& path) const {
+  const auto whole = [](const std::filesystem::path& one) {
+    return std::filesystem::absolute("." / one).lexically_normal();
+  };
+  return whole(path).lexically_relative(whole(folder_));
 }
 
 void YamlFiles::warn(const Origin& origin, const std::string& text) {

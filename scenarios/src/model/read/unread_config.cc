@@ -1,0 +1,319 @@
+#include "scenarios/src/model/read/unread_config.h"
+
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <array>
+#include <boost/algorithm/string.hpp>
+
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/files/yaml_text.h"
+#include "scenarios/src/model/read/config_directives.h"
+
+namespace holdfast::model {
+namespace {
+
+// Compose takes the first of these that exists, and adds an override of any of them.
+constexpr std::array kComposeNames{"compose.yaml", "compose.yml", "docker-compose.yml",
+                                   "docker-compose.yaml"};
+
+bool is_read_service_key(const std::string& key) {
+  static const RE2 keys(
+      "build|command|configs|entrypoint|env_file|environment|extends|image|secrets|tmpfs|volumes|"
+      "working_dir");
+  return RE2::FullMatch(key, keys);
+}
+
+// Returns true if the key of a service changes neither the server's directives nor its files.
+bool is_harmless_service_key(const Member& member) {
+  static const RE2 keys(
+      // Names, addresses and output.
+      "x-.*|annotations|attach|container_name|dns.*|domainname|expose|external_links|extra_hosts|"
+      "hostname|labels|label_file|links|logging|mac_address|network_mode|networks|ports|stdin_open|"
+      "tty|"
+      // When it starts and stops. The rows `restart` and `outage` stop it anyway.
+      "depends_on|develop|healthcheck|init|platform|profiles|pull_.*|restart|stop_.*|"
+      // Its share of the machine, and its rights.
+      "blkio_config|cap_.*|cgroup.*|cpu.*|group_add|ipc|mem.*|oom_.*|pid|pids_limit|privileged|"
+      "read_only|security_opt|shm_size|sysctls|ulimits|user|userns_mode|uts");
+  // Several containers behind one name are several servers.
+  const Value* const count = member.key == "deploy" ? member.value.find("replicas") : &member.value;
+  if (member.key == "deploy" || member.key == "scale") {
+    return count == nullptr || count->text == "1";
+  }
+  return RE2::FullMatch(member.key, keys);
+}
+
+// Returns true if the value has a command that changes a running server.
+bool sets_config(const Value& value) {
+  static const RE2 command(
+      R"((?i)(redis|valkey)-cli.*\b(config\W+set|replicaof|slaveof|sentinel\W+set)\b)",
+      RE2::Latin1);
+  return RE2::PartialMatch(to_json(value), command);
+}
+
+class ComposeProject {
+ public:
+  ComposeProject(ComposeService& service, const std::string& name,
+                 const std::vector<std::string>& listed, const Mentioned& mentioned,
+                 YamlFiles& files, Errors& errors)
+      : service_(service),
+        name_(name),
+        listed_(listed),
+        mentioned_(mentioned),
+        files_(files),
+        errors_(errors) {}
+
+  void check_keys() {
+    static const RE2 section("x-.*|configs|models|name|networks|secrets|services|version|volumes");
+    for (const Value* part : service_.parts()) {
+      for (const Member& one : part->members) {
+        if (!is_read_service_key(one.key) && !is_harmless_service_key(one)) {
+          refuse(one, "services." + name_ + ".");
+        }
+      }
+    }
+    for (const std::string& file : listed_) {
+      for (const Member* one : top_level(file)) {
+        const bool is_harmless = one->key == "include" ? !includes_service(file, one->value)
+                                                       : RE2::FullMatch(one->key, section);
+        if (!is_harmless) refuse(*one, "");
+        if (one->key == "services") refuse_scripts(*one);
+      }
+    }
+  }
+
+  void check_files(const Origin& origin) {
+    for (const auto& [file, reason] : applied_files()) {
+      if (!is_unlisted(file) || !configures_service(file)) continue;
+      errors_.add(origin,
+                  R"({0} {1}, and can configure {2}; if you deploy it, add "{0}#{2}" to "config", )"
+                  R"(and otherwise "!{0}")",
+                  files_.name_of(file), reason, name_);
+    }
+
+    // The variables and overrides of a project also apply to the files that it includes.
+    for (const std::filesystem::path& folder : folders()) {
+      for (const char* usual : kComposeNames) {
+        const std::string file = folder / usual;
+        const auto is_ours = [this](const std::string& one) { return is_listed(one); };
+        if (!is_unlisted(file) || std::ranges::none_of(included_by(file), is_ours)) continue;
+        errors_.add(
+            origin,
+            R"({0} includes this file, and can change its variables; name the saved output )"
+            R"(of docker compose config, or add "!{0}" to "config")",
+            files_.name_of(file));
+      }
+    }
+  }
+
+ private:
+  // Returns the project's folder, and those above it up to that of the JSON file.
+  std::vector<std::filesystem::path> folders() const {
+    std::vector<std::filesystem::path> all{folder_of(listed_.front())};
+    for (auto name = std::filesystem::path(files_.name_of(listed_.front())).parent_path();
+         !name.empty() && *name.begin() != ".."; name = name.parent_path()) {
+      all.push_back(files_.folder() / name.parent_path());
+    }
+    return all;
+  }
+
+  // Returns the files that Compose applies without -f, each with the reason.
+  std::vector<std::pair<std::string, std::string>> applied_files() {
+    std::vector<std::pair<std::string, std::string>> all;
+    for (const std::filesystem::path& folder : folders()) {
+      ShellVariables variables;
+      Errors ignored;  // The service reports them if it needs the file.
+      if (is_file(folder / ".env")) {
+        files_.read_variables(folder / ".env", {}, {}, variables, ignored);
+      }
+      std::vector<std::string> names;
+      const std::string& separator =
+          variables.try_emplace("COMPOSE_PATH_SEPARATOR", ":").first->second;
+      boost::split(names, variables["COMPOSE_FILE"], boost::is_any_of(separator));
+      if (std::ranges::none_of(names, [&](const auto& one) { return is_listed(folder / one); })) {
+        continue;
+      }
+      for (const std::string& one : names) all.emplace_back(folder / one, "is in COMPOSE_FILE");
+    }
+    // A list of several files stands for -f, and so does one with an unusual name.
+    const std::filesystem::path first = listed_.front();
+    if (!all.empty() || listed_.size() > 1 ||
+        std::ranges::count(kComposeNames, first.filename()) == 0) {
+      return all;
+    }
+
+    bool is_preferred = true;
+    for (const std::filesystem::path usual : kComposeNames) {
+      is_preferred &= usual != first.filename();
+      std::filesystem::path file = first.parent_path() / usual;
+      if (is_preferred) all.emplace_back(file, "is the file that Compose prefers");
+      all.emplace_back(file.replace_extension(".override" + usual.extension().string()),
+                       "is applied by Compose");
+    }
+    return all;
+  }
+
+  bool is_listed(const std::string& file) const {
+    const auto name_of = [this](const std::string& one) { return files_.name_of(one); };
+    return std::ranges::count(listed_, name_of(file), name_of) > 0;
+  }
+  bool is_unlisted(const std::string& file) const {
+    return is_file(file) && !is_listed(file) &&
+           !mentioned_.left_out_files.contains(files_.name_of(file));
+  }
+
+  std::vector<const Member*> top_level(const std::string& file) {
+    std::vector<const Member*> all;
+    const Value* const documents = files_.documents(file, service_.origin(), errors_);
+    for (std::size_t i = 0; documents != nullptr && i < documents->items.size(); ++i) {
+      for (const Member& one : documents->items[i].members) all.push_back(&one);
+    }
+    return all;
+  }
+
+  // Returns the files in the value of an `include` of `file`.
+  std::vector<std::string> files_in(const std::string& file, const Value& value) {
+    if (const Value* const path = value.find("path")) return files_in(file, *path);
+    std::vector<std::string> all;
+    for (const Value& item : value.items) {
+      std::ranges::move(files_in(file, item), std::back_inserter(all));
+    }
+    if (!value.text.empty()) {
+      all.push_back(std::filesystem::path(folder_of(file)) / service_.text(&value));
+    }
+    return all;
+  }
+
+  std::vector<std::string> included_by(const std::string& file) {
+    const std::vector<const Member*> members = top_level(file);
+    const auto include = std::ranges::find(members, "include", &Member::key);
+    return include == members.end() ? std::vector<std::string>()
+                                    : files_in(file, (*include)->value);
+  }
+
+  bool includes_service(const std::string& file, const Value& include) {
+    return std::ranges::any_of(files_in(file, include), [this](const std::string& one) {
+      return !is_file(one) || (is_unlisted(one) && configures_service(one));
+    });
+  }
+
+  // Returns true if a file that is not read could change the server. Any `include` could.
+  bool configures_service(const std::string& file) {
+    return std::ranges::any_of(top_level(file), [this](const Member* section) {
+      const auto matters = [&](const Member& one) {
+        if (section->key != "services") {
+          return service_.uses(section->key, one.key) && !one.value.members.empty();
+        }
+        return sets_config(one.value) ||
+               (one.key == name_ &&
+                !std::ranges::all_of(one.value.members, is_harmless_service_key));
+      };
+      return section->key == "include" || std::ranges::any_of(section->value.members, matters);
+    });
+  }
+
+  void refuse_scripts(const Member& services) {
+    for (const Member& service : services.value.members) {
+      for (const Member& one : service.value.members) {
+        if (sets_config(one.value)) refuse(one, "services." + service.key + ".");
+      }
+    }
+  }
+
+  void refuse(const Member& member, const std::string& prefix) {
+    if (mentioned_.nodes.contains(&member.value)) return;
+    if (member.key == "include") {
+      return errors_.add(
+          member.origin,
+          R"(Holdfast does not read include; name the saved output of docker compose config, )"
+          R"(or add "!{}#include" to "config" if it leaves {} alone)",
+          files_.name_of(member.origin.file), name_);
+    }
+    errors_.add(member.origin,
+                R"({0:.60} can configure the server, and Holdfast does not read it; list the )"
+                R"(directives that it sets in "config", if any, and add "!{1}#{2:.80}{0:.60}")",
+                member.key, files_.name_of(member.origin.file), prefix);
+  }
+
+  ComposeService& service_;
+  const std::string& name_;
+  const std::vector<std::string>& listed_;
+  const Mentioned& mentioned_;
+  YamlFiles& files_;
+  Errors& errors_;
+};
+
+// Returns true for a directive that can matter, and whose name no other program is likely to use.
+bool is_telling_directive(const std::string& name) {
+  static const RE2 common("timeout|user|include|quorum|save");
+  return (find_directive(name) != nullptr && !RE2::FullMatch(name, common)) ||
+         name == "rename-command";
+}
+
+// Returns true if the node is a text or a list with a directive or a flag that can matter. Any such
+// directive counts if the key is known to be for Redis.
+bool holds_directive(const std::string& key, const Value& node) {
+  static const RE2 for_redis(
+      "extraFlags|commonConfiguration|configuration|(redis|valkey)(Config|\\.conf)"),
+      directive(R"((?m)(?:^[ \t]*(?:sentinel +)?(\w[\w-]*)[ \t]+[^\s=:]|(?:^|[\s"'])--([\w-]+)))",
+                RE2::Latin1),
+      save_points(R"((?m)--save\s|^[ \t]*save +(["']{2}|"?\d+ \d))", RE2::Latin1);
+  std::string text = node.text;
+  for (const Value& item : node.items) text += item.text + "\n";
+
+  std::string line, flag;
+  for (re2::StringPiece rest(text); RE2::FindAndConsume(&rest, directive, &line, &flag);) {
+    const std::string name = boost::to_lower_copy(line + flag);
+    const bool is_for_redis = RE2::FullMatch(key, for_redis);
+    if (is_for_redis ? !is_harmless_directive(name) : is_telling_directive(name)) return true;
+  }
+  return RE2::PartialMatch(text, save_points);
+}
+
+// Returns true for a value from which the usual charts for Redis derive directives or a volume.
+bool is_chart_setting(const std::string& path, const Value& node) {
+  static const RE2 setting(
+      R"((?s)(.*(redis|valkey)[^.]*\.)?((master|primary|replica)\.)?()"
+      R"(persisten(ce|tVolume)\.(enabled=false|medium=Memory)|existingConfigmap=.+|)"
+      R"(extraEnvVars\.\w+_(AOF_ENABLED|DISABLE_COMMANDS|RDB_POLICY)\.value=.*|)"
+      R"(disableCommands\.\d+=(?i:eval|evalsha|wait|script|config|publish|subscribe|multi|watch)|)"
+      R"(sentinel\.(quorum|downAfterMilliseconds|failoverTimeout|parallelSyncs)=.+))");
+  return RE2::FullMatch(path + "=" + node.text, setting);
+}
+
+}  // namespace
+
+void check_compose_project(ComposeService& service, const std::string& name,
+                           const std::vector<std::string>& listed, const Origin& origin,
+                           const Mentioned& mentioned, YamlFiles& files, Errors& errors) {
+  ComposeProject project(service, name, listed, mentioned, files, errors);
+  project.check_keys();
+  project.check_files(origin);
+}
+
+void check_other_keys(const std::string& file, const Mentioned& mentioned, YamlFiles& files,
+                      Errors& errors) {
+  const std::string name = files.name_of(file);
+  const auto check = [&](const std::string& path, const std::string& key, const Value& node) {
+    if (mentioned.nodes.contains(&node)) return false;
+    if (holds_directive(key, node)) {
+      errors.add(
+          node.origin,
+          R"({1} has a directive or a flag of Redis; if it is for this server, add "{0}#{1}" )"
+          R"(to "config", and otherwise "!{0}#{1}")",
+          name, path);
+    } else if ((is_telling_directive(key) && !node.text.empty()) || is_chart_setting(path, node)) {
+      errors.add(node.origin,
+                 R"({1} can configure the server, and Holdfast does not read it; list the )"
+                 R"(directives that it sets in "config", if any, and add "!{0}#{1}")",
+                 name, path);
+    } else {
+      return true;
+    }
+    return false;
+  };
+  visit_yaml_nodes(*files.documents(file, {}, errors), check);
+}
+
+}  // namespace holdfast::model
