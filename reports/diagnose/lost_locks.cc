@@ -180,7 +180,13 @@ Diagnosis LostLock::cause_of(const Loss& loss) const {
         (holder_.setup->is_shared() || unknown_sender_wrote_quorum())) {
       cause = Cause::none;
     }
-    return unless_excused({cause, holder_.returned.event}, holder_.returned.at);
+    const Diagnosis mistake{cause, holder_.returned.event};
+    const Diagnosis found = unless_excused(mistake, holder_.returned.at);
+
+    // A call that outlasts the TTL can return a lease that is over, but not one that never began.
+    const bool is_long = holder_.returned.at - holder_.called.at > holder_.lease / 2;
+    const bool never_began = loss.event == 0 && !has_neighbour && cause != Cause::none;
+    return is_long && never_began && found.is_end_of_ttl() ? mistake : found;
   }
 
   // A key that expires while its server is down disappears only when that restarts.

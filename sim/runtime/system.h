@@ -62,6 +62,8 @@ struct System {
   Network network;
   Stream channel;  // Connected to the program's descriptor 3.
   std::string host_name;
+  // Its locks on files exclude only its own processes, as if each machine had its own disk.
+  bool has_own_file_locks = false;
   int sockets_left = 0;  // At 0, a thread waits when it creates an Internet socket.
   pid_t last_id = 0;
   std::uint64_t last_ticket = 0;

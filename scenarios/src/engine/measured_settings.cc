@@ -1,10 +1,11 @@
 #include "scenarios/src/engine/measured_settings.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
+#include <re2/re2.h>
 
 #include <algorithm>
 #include <optional>
+#include <span>
 
 #include "reports/check/record/record.h"
 #include "reports/text/plain_text.h"
@@ -87,6 +88,50 @@ class LockUnderMeasurement {
     return std::nullopt;
   }
 
+  // Returns true if a holder keeps sending a renewal for its key that changes nothing. It then has
+  // a watchdog, and the checker will say that this is broken.
+  bool renews_in_vain() const {
+    static const RE2 renewal(R"((?i)\bp?expire(at)?\b)"), success(R"((?i)^p?expire.* -> 1$)");
+    const Duration work = 4 * key_ttl().value();  // Even a renewal that comes too late comes twice.
+    const auto scenario =
+        with_workload(base_, {client("first holder", {}, work)}, {}, work + kTimeToAcquire);
+    if (!scenario) return false;
+    simulated::SimRun run(*scenario);
+    run.run(1);
+    run.record_messages(1, 0);
+
+    const auto is_success = [](const std::string& call) {
+      return RE2::PartialMatch(call, success);
+    };
+    const auto is_in_vain = [&](const history::Message& one) {
+      const bool is_script = !one.script.empty();
+      const bool has_effect =
+          is_script ? std::ranges::any_of(one.calls, is_success) : one.reply.ends_with('1');
+      return !one.is_reply && one.ran > (first_->acquired_at + *key_ttl() / 20).count() &&
+             !has_effect && one.text.find(kMeasuredKey) != std::string::npos &&
+             RE2::PartialMatch(is_script ? one.script : one.text, renewal);
+    };
+    return std::ranges::count_if(run.history().messages, is_in_vain) > 1;
+  }
+
+  // Returns the time between a waiter's polls, if that is longer than the TTL. A shorter one needs
+  // no setting. A waiter that sleeps ever longer has no such time.
+  std::optional<Duration> slow_poll(Duration ttl) const {
+    const auto is_slow = [&](Duration sleep) {
+      return sleep.count() > check::longest_lease(ttl.count());
+    };
+    if (!is_slow(std::ranges::max(sleeps_of_waiter(ttl * 3 / 2 + 2s)))) return std::nullopt;
+
+    std::vector<Duration> sleeps = sleeps_of_waiter(std::max<Duration>(30min, 50 * ttl));
+    sleeps.pop_back();  // The end of the run has cut it.
+    std::erase_if(sleeps, [](Duration sleep) { return sleep.count() <= check::kTransit; });
+    if (sleeps.empty()) return std::nullopt;
+    const auto [shortest, longest] =
+        std::ranges::minmax(std::span(sleeps).last(std::min<std::size_t>(sleeps.size(), 4)));
+    return is_slow(longest) && longest < 4 * shortest ? std::optional(rounded(longest))
+                                                      : std::nullopt;
+  }
+
  private:
   struct Hold {
     Duration acquired_at{};
@@ -134,10 +179,42 @@ class LockUnderMeasurement {
     return std::max((ttl + step / 2) / step, Duration::rep{1}) * step;
   }
 
-  // Returns true if a rival that calls `after` the holders have died gets the lock `within` that.
-  bool admits_rival(Duration after, Duration within) const {
+  // Lets a rival call once while the lock stays taken for `length`. Returns the times in which it
+  // has not waited for any server. The last one ends with its call, or with the run.
+  std::vector<Duration> sleeps_of_waiter(Duration length) const {
     std::vector<model::ClientSpec> clients;
-    std::vector<model::FaultSpec> crashes;
+    std::vector<model::FaultSpec> faults;
+    add_dying_holders(clients, faults);
+    const Duration start = 2 * first_->acquired_at + 1ms;
+    for (const std::string& server : server_names(base_)) {
+      faults.push_back(
+          {model::ClockChange{model::ClockChange::Mode::freeze}, server, "", {.at = start}});
+    }
+    clients.push_back(client("late rival", start, {}));
+    clients.back().steps[1].wait = length;
+    const auto scenario = with_workload(base_, clients, faults, start + length);
+    if (!scenario) return {Duration()};
+    simulated::SimRun run(*scenario);
+    run.run(1);
+
+    const report::Record record(run.history());
+    history::Nanos awake = start.count(), end = record.end;
+    for (const report::Grant& grant : record.all_grants()) {
+      if (grant.actor == clients.size() && grant.returned.happened()) end = grant.returned.at;
+    }
+    std::vector<Duration> sleeps;
+    for (const history::Exchange& one : run.history().exchanges.value()) {
+      if (one.process != clients.size() || one.begin > end) continue;
+      sleeps.emplace_back(one.begin - awake);
+      awake = std::max(awake, std::min(one.end, end));
+    }
+    sleeps.emplace_back(end - awake);
+    return sleeps;
+  }
+
+  // Adds a client for each permit, which crashes as soon as it has that.
+  void add_dying_holders(std::vector<model::ClientSpec>& clients,
+                         std::vector<model::FaultSpec>& crashes) const {
     for (int permit = 0; permit < base_.lock.permits; ++permit) {
       const std::string name = fmt::format("holder {}", permit);
       clients.push_back(client(name, {}, kTimeToAcquire));
@@ -145,6 +222,13 @@ class LockUnderMeasurement {
                          .target = name,
                          .when = {.on = model::Trigger::OnFailpoint{name, Failpoint::acquired}}});
     }
+  }
+
+  // Returns true if a rival that calls `after` the holders have died gets the lock `within` that.
+  bool admits_rival(Duration after, Duration within) const {
+    std::vector<model::ClientSpec> clients;
+    std::vector<model::FaultSpec> crashes;
+    add_dying_holders(clients, crashes);
     clients.push_back(client("late rival", after, {}));
 
     // The rival needs as long for its own acquire as the holder did, give or take some jitter.
@@ -187,9 +271,14 @@ bool measure_settings(model::Scenario& scenario, bool has_own_settings) {
       lock.ttl_source = SettingSource::file;
     }
   }
+  if (lock.retry_source == SettingSource::omitted && lock.ttl_source != SettingSource::omitted) {
+    const auto poll = measured.slow_poll(lock.options.ttl);
+    lock.options.retry = poll.value_or(lock.options.retry);
+    lock.retry_source = poll ? SettingSource::measured : SettingSource::file;
+  }
   if (lock.watchdog_source != SettingSource::omitted) return true;
   if (const auto has_watchdog = measured.has_watchdog()) {
-    lock.options.watchdog = *has_watchdog;
+    lock.options.watchdog = *has_watchdog || measured.renews_in_vain();
     lock.watchdog_source = SettingSource::measured;
   }
   return true;
@@ -201,12 +290,13 @@ model::ParseResult with_measured_settings(model::ParseResult parsed, model::Worl
   auto* const scenario = std::get_if<model::Scenario>(&parsed);
   if (scenario == nullptr) return parsed;
   model::LockSpec& lock = scenario->lock;
-  if (lock.ttl_source == SettingSource::file && lock.watchdog_source == SettingSource::file) {
-    return parsed;
-  }
+  const bool declares_all =
+      lock.ttl_source == SettingSource::file && lock.watchdog_source == SettingSource::file;
+  if (declares_all && lock.retry_source == SettingSource::file) return parsed;
 
   external::check_drivers(*scenario);
   const bool has_own_settings = external::describe(*scenario, *lock.driver()).has_own_settings;
+  if (declares_all && !has_own_settings) return parsed;  // The driver is given its `retry`.
   const bool is_measurable = can_be_measured(*scenario);
   const bool was_measured = is_measurable && measure_settings(*scenario, has_own_settings);
   if (!was_measured && !has_own_settings) lock.ttl_source = SettingSource::file;
@@ -219,6 +309,7 @@ model::ParseResult with_measured_settings(model::ParseResult parsed, model::Worl
     complete->overrides = scenario->overrides;
     complete->lock.ttl_source = lock.ttl_source;
     complete->lock.watchdog_source = lock.watchdog_source;
+    complete->lock.retry_source = lock.retry_source;
     return again;
   }
   for (model::ParseError& error : std::get<std::vector<model::ParseError>>(again)) {
@@ -236,7 +327,12 @@ std::string measured_settings_text(const model::LockSpec& lock) {
   if (lock.watchdog_source == SettingSource::measured) {
     parts.emplace_back(lock.options.watchdog ? "a watchdog" : "no watchdog");
   }
-  return fmt::to_string(fmt::join(parts, ", and "));
+  if (lock.retry_source == SettingSource::measured) {
+    parts.push_back("a poll every " + report::span(lock.options.retry.count()));
+  }
+  return parts.size() == 2 ? parts[0] + ", and " + parts[1]
+         : parts.empty()   ? ""
+                           : report::listed(parts);
 }
 
 std::vector<std::string> refuted_settings(const model::Scenario& scenario) {

@@ -1,4 +1,4 @@
-// Reads the TTL and the watchdog of a user's driver from runs without a fault on the servers.
+// Reads the TTL, the watchdog and a slow poll of a user's driver from simulated runs.
 #pragma once
 
 #include <string>

@@ -237,6 +237,7 @@ struct LockSpec {
   bool is_left_to_expire = false;        // A release need not remove the key.
   std::vector<std::string> guards = {};  // The protected resources. Empty means all.
   SettingSource ttl_source = SettingSource::file, watchdog_source = SettingSource::file;
+  SettingSource retry_source = SettingSource::file;
   Origin origin = {};
 
   // Use these accessors only to parse, change or run the lock. To learn what the lock promises, use

@@ -6,6 +6,7 @@
 #include "scenarios/src/plan/application_trials.h"
 #include "scenarios/src/plan/call_sequences.h"
 #include "scenarios/src/plan/fault_pairs.h"
+#include "scenarios/src/plan/giving_up.h"
 #include "scenarios/src/plan/many_keys.h"
 #include "scenarios/src/plan/random_faults.h"
 #include "scenarios/src/plan/site_trials.h"
@@ -25,6 +26,7 @@ std::vector<PlannedTrial> lock_trials(const Subject& subject, const FaultFilter&
   std::ranges::copy_if(sources.front(), std::back_inserter(plan), &PlannedTrial::has_sites);
   std::erase_if(sources.front(), [](const PlannedTrial& one) { return one.has_sites; });
   std::ranges::move(workload_trials(subject, parts), std::back_inserter(plan));
+  std::ranges::move(giving_up_trials(subject, parts), std::back_inserter(plan));
 
   const std::size_t rounds = std::ranges::max_element(sources, {}, std::ranges::size)->size();
   for (std::size_t round = 0; round < rounds; ++round) {

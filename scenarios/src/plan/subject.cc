@@ -180,6 +180,9 @@ void add_measured_settings(const model::LockSpec& lock, Json& document) {
   if (lock.watchdog_source == measured && lock.options.watchdog) {
     document["lock"]["watchdog"] = true;
   }
+  if (lock.retry_source == measured) {
+    document["lock"]["retry"] = model::duration_literal(lock.options.retry);
+  }
 }
 
 // Sets subject.setup to the keys of `document` that no trial replaces, and lists the replaced keys

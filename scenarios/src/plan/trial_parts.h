@@ -26,6 +26,12 @@ struct TrialParts {
   // file.
   Ms percent(std::int64_t share) const { return std::max(Ms(1), Ms(to_ms(ttl) * share / 100)); }
 
+  // Returns true if the lock may decide by itself when to give up, as a project's function does.
+  bool has_own_wait() const {
+    return claims.waiting == history::Waiting::once ||
+           claims.waiting == history::Waiting::undeclared;
+  }
+
   model::Step acquire_step(Ms wait) const { return plan::acquire_step(scenario, key, wait); }
   // Returns a client that takes the lock once. It reads the resource before its work and writes it
   // afterwards, so that a second holder can cause a lost update or a stale write.

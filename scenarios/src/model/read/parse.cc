@@ -437,6 +437,9 @@ std::map<std::string, std::string> all_overrides(const Scenario& scenario) {
   if (lock.watchdog_source == SettingSource::measured && lock.options.watchdog) {
     all["/lock/watchdog"] = "true";
   }
+  if (lock.retry_source == SettingSource::measured) {
+    all["/lock/retry"] = '"' + duration_literal(lock.options.retry) + '"';
+  }
   return all;
 }
 

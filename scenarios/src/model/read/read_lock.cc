@@ -210,6 +210,7 @@ void read_own_driver(Fields& fields, Scenario& scenario) {
     return;
   }
   if (!fields.has("ttl")) lock.ttl_source = SettingSource::omitted;
+  if (!fields.has("retry")) lock.retry_source = SettingSource::omitted;
   if (!fields.has("watchdog")) lock.watchdog_source = SettingSource::omitted;
 
   driver->env = read_variables(fields);

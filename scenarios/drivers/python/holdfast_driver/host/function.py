@@ -6,9 +6,11 @@ Each form of `hold` becomes a context manager, which a lease keeps open in an ex
 import ast
 import contextlib
 import contextvars
+import dis
 import functools
 import inspect
 import linecache
+import re
 import sys
 import threading
 from types import CodeType
@@ -25,6 +27,7 @@ UNDECLARED_CANCELLATION = (
     'the lock has cancelled its job; return Description(claim="until_lost") from describe, and set '
     '"abort_on_loss": true in the lock file'
 )
+_FLAG_NAME = re.compile(r"_*(is_|lock_)?(acquired|locked|held|owned|obtained|got|ok|success|(has|have|got)_lock)")
 _LATE_JOB = "the job was called after hold had ended; hold must wait for its lock and its job"
 
 
@@ -100,16 +103,33 @@ def _is_acquired(value: object, manager: object, method: str) -> bool:
     """Interprets the `value` of `with manager as value`. Raises DriverError if that is a guess.
 
     None can mean either: it is the value of a bare `yield`, but also the reply to a failed SET NX.
+    So can an object whose callers read a flag.
     """
     if value is False:
         return False
-    if value and not isinstance(value, tuple):
+    if value and not isinstance(value, tuple) and not _has_cleared_flag(value, method):
         return True
     if value is None and not _has_values(manager, method):
         return True
     raise DriverError(
         f"the context manager of hold(key) gave {value!r}, which does not say whether it has the "
-        "lock; write hold(key, job), and call job() in a `with` block if it has"
+        "lock; write hold(key, job), and call job() in a `with` block if it has, or give True or False"
+    )
+
+
+def _has_cleared_flag(value: object, method: str) -> bool:
+    """Returns whether the object has a false attribute that may say whether it has the lock.
+
+    That is one with a telling name, or one that the object's own `method` sets to False.
+    """
+    code = getattr(getattr(type(value), method, None), "__code__", None)
+    set_on_entry = {one.argval for one in dis.get_instructions(code) if one.opname == "STORE_ATTR"} if code else set()
+    # A property may ask Redis, so only those about the acquire itself are read.
+    names = {*getattr(value, "__dict__", ()), *getattr(value, "__slots__", ()), "acquired", "is_acquired"}
+    flags = {name: getattr(value, name, True) for name in sorted(names)}
+    return any(
+        (flag is False and name in set_on_entry) or (_FLAG_NAME.fullmatch(name) and not flag)
+        for name, flag in flags.items()
     )
 
 
