@@ -25,7 +25,8 @@ int main(int count, char** arguments) {
   }
 
   const std::optional<suite::Baseline> earlier;
-  suite::TableMaker maker(subject, suite::job_of(subject, std::nullopt), rows, earlier, {});
+  suite::TableMaker maker(subject, suite::job_of(subject, std::nullopt), rows, earlier, {},
+                          /*is_recording=*/true);
   for (std::uint64_t form = 0; form < maker.forms(); ++form) maker.add_form(form, {});
   suite::Table table = std::move(maker).table();
   table.is_filtered = false;  // No fault of these rows was left out.

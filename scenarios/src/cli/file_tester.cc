@@ -238,7 +238,7 @@ void FileTester::plan_table(engine::Share share) {
   if (subject_.scenario.application || immediate_bugs_) return;
   const auto make = [this] {
     table_.emplace(subject_, job, options_.rows.value_or(std::set<suite::Row>()), baseline_,
-                   options_.search.filter);
+                   options_.search.filter, options_.updates_baseline);
   };
   if (!util::run_unless([this] { return has_used(0.75); }, make)) return;
 

@@ -29,10 +29,12 @@ HOLDFAST_SHARD_MEMBERS(SearchResult, totals, unfinished, faults, checked, exampl
 }  // namespace holdfast::search
 
 namespace holdfast::suite {
-HOLDFAST_SHARD_MEMBERS(Figures, has_one_holder, tolerance, data, blocked, is_bounded, servers)
+HOLDFAST_SHARD_MEMBERS(Figures::Planned, has_one_holder, tolerance, blocked)
+HOLDFAST_SHARD_MEMBERS(Figures, has_one_holder, tolerance, data, blocked, is_bounded, servers,
+                       planned)
 HOLDFAST_SHARD_MEMBERS(SavedRun, trial, seed, blocked)
-HOLDFAST_SHARD_MEMBERS(SavedForm, job, figures, witnesses, unfinished_job, bugs, has_cut_job,
-                       has_cut_runs, has_promotion)
+HOLDFAST_SHARD_MEMBERS(SavedForm, job, figures, witnesses, unfinished_job, bugs, corrections,
+                       has_cut_job, has_cut_runs, has_promotion)
 }  // namespace holdfast::suite
 
 namespace holdfast::cli {

@@ -23,6 +23,7 @@
 #include "scenarios/src/model/text/duration.h"
 #include "scenarios/src/replay/lock_sources.h"
 #include "scenarios/src/replay/recorded_runs.h"
+#include "scenarios/src/suite/requirements.h"
 
 namespace holdfast::suite {
 namespace {
@@ -109,7 +110,8 @@ void add_differences(const TextByName& before, const TextByName& now,
   }
 }
 
-std::string row_text(Row row, const std::optional<Figures>& figures) {
+std::string row_text(Row row, const RecordedForm& form) {
+  const std::optional<Figures>& figures = form.figures;
   if (!figures) return Json(kNotTested).dump();
   const std::string size = Json(model::duration_literal(figures->tolerance)).dump();
   std::string holders = Json(figures->has_one_holder).dump();
@@ -121,8 +123,12 @@ std::string row_text(Row row, const std::optional<Figures>& figures) {
 
   std::string blocked = figures->blocked == kForEver ? kForEverText : kUntilRepairedText;
   if (figures->blocked < kUntilRepaired) blocked = model::duration_literal(figures->blocked);
-  return fmt::format(R"({{ "one_holder": {}, "data": "{}", "blocked": "{}" }})", holders,
-                     name(figures->data), blocked);
+  const std::string incidents =
+      form.incidents.empty()
+          ? ""
+          : fmt::format(R"(, "incidents": [{}])", fmt::join(form.incidents, ", "));
+  return fmt::format(R"({{ "one_holder": {}, "data": "{}", "blocked": "{}"{} }})", holders,
+                     name(figures->data), blocked, incidents);
 }
 
 // Returns a member of the file's top-level object, with one line for each pair of name and JSON.
@@ -144,16 +150,28 @@ const std::vector<model::Member>& members_of(model::Fields& fields, const char* 
   return object->members;
 }
 
-std::optional<Figures> read_row(const RowInfo& row, const model::Value& value,
-                                model::Errors& errors) {
+std::set<int> read_incidents(model::Fields& fields) {
+  const model::Value* const list = fields.find("incidents");
+  if (list == nullptr) return {};
+  const Json numbers = Json::parse(to_json(*list));
+  const auto is_incident = [](const Json& one) {
+    return one.is_number_integer() && one >= 1 && one <= kLastIncident;
+  };
+  if (numbers.is_array() && std::ranges::all_of(numbers, is_incident)) return numbers;
+  fields.error("incidents", R"("incidents" must be a list of numbers from 1 to {})", kLastIncident);
+  return {};
+}
+
+RecordedForm read_form(const RowInfo& row, const std::string& form, const model::Value& value,
+                       model::Errors& errors) {
   static const model::ObjectKeys keys{
       "",
       "a row",
-      {"one_holder", "tried", "completed", "servers", "data", "blocked"},
+      {"one_holder", "tried", "completed", "servers", "data", "blocked", "incidents"},
       {"one_holder", "data", "blocked"}};
   static const model::EnumNames<Data> states{kDataNames[0], kDataNames[1], kDataNames[2],
                                              kDataNames[3], kDataNames[4]};
-  if (value.text == kNotTested) return std::nullopt;
+  if (value.text == kNotTested) return {form, std::nullopt};
 
   Figures figures{.has_one_holder = false, .blocked = kForEver};
   model::Fields fields(value, keys, errors);
@@ -173,7 +191,7 @@ std::optional<Figures> read_row(const RowInfo& row, const model::Value& value,
   } else if (blocked != kForEverText) {
     fields.read("blocked", figures.blocked, model::LowerBound::zero);
   }
-  return figures;
+  return {form, figures, read_incidents(fields)};
 }
 
 // Returns true if `one` has two holders and `other` has none, or only with a larger fault. A
@@ -215,11 +233,29 @@ ByColumn<Change> changes_between(const Figures& before, const Figures& now, Dura
   return changes;
 }
 
+// Returns a form's cells without what only its random pass has made worse than `before`. That is no
+// evidence of a change, because the earlier pass may have missed it. It still counts if it breaks
+// what the whole `row` promised before: one holder, half of its tolerance, or protected data.
+Figures without_luck(Figures now, const Figures& before, const Figures& row) {
+  if (!now.planned) return now;
+  const Figures::Planned planned = *now.planned;
+  const Duration blocked = std::max(planned.blocked, std::min(now.blocked, before.blocked));
+  const bool breaks_promise =
+      row.has_one_holder || now.tolerance < row.tolerance / 2 || protects_less(now, row);
+  if (!now.has_one_holder && !breaks_promise) {
+    now.tolerance = std::max(now.tolerance, std::min(planned.tolerance, before.tolerance));
+    if (planned.has_one_holder && before.has_one_holder) now = before;
+  }
+  now.blocked = blocked;
+  return now;
+}
+
 // Sets the changes of a form whose `before` is set.
-void compare_form(Duration retry, TableRow& form) {
+void compare_form(const std::optional<Figures>& row_before, Duration retry, TableRow& form) {
   const std::optional<Figures>& now = form.measured.figures;
   if (form.before && now) {
-    form.changes = changes_between(*form.before, *now, retry);
+    form.changes =
+        changes_between(*form.before, without_luck(*now, *form.before, row_before.value()), retry);
   } else if (now) {
     form.changes.values.fill(Change::added);
   } else if (form.before && !form.measured.is_filtered) {
@@ -248,13 +284,26 @@ Baseline make_baseline(const Subject& subject, const Table& table) {
   return baseline;
 }
 
+PassOptions pass_options(const Subject& subject, const std::optional<Baseline>& baseline,
+                         bool is_recording) {
+  PassOptions options{.is_recording = is_recording};
+  for (const RowInfo& row : kRows) {
+    if (has_entry_for(subject.scenario, row.id)) options.required_rows.insert(row.id);
+    if (!baseline || !baseline->rows.contains(row.id)) continue;
+    for (const RecordedForm& form : baseline->rows.at(row.id)) {
+      options.known[{row.id, form.name}] = form.incidents;
+    }
+  }
+  return options;
+}
+
 std::string baseline_text(const Baseline& baseline) {
   std::vector<std::pair<std::string, std::string>> rows;
   for (const auto& [row, forms] : baseline.rows) {
-    for (const auto& [form, figures] : forms) {
+    for (const RecordedForm& form : forms) {
       rows.emplace_back(
-          fmt::format("{}{}{}", info(row).name, form.empty() ? "" : kBeforeForm, form),
-          row_text(row, figures));
+          fmt::format("{}{}{}", info(row).name, form.name.empty() ? "" : kBeforeForm, form.name),
+          row_text(row, form));
     }
   }
   return fmt::format(
@@ -284,7 +333,7 @@ std::variant<Baseline, model::ParseError> parse_baseline(const std::string& text
       if (const RowInfo* const row = find_row(one.key.substr(0, end))) {
         const std::string form =
             end == one.key.npos ? "" : one.key.substr(end + kBeforeForm.size());
-        baseline.rows[row->id].push_back({form, read_row(*row, one.value, errors)});
+        baseline.rows[row->id].push_back(read_form(*row, form, one.value, errors));
       } else {
         errors.add(one.origin, R"(the table has no row "{}")", one.key);
       }
@@ -350,14 +399,14 @@ std::vector<RecordedForm> recorded_forms(const TableRow& row) {
   std::vector<RecordedForm> forms;
   for (const TableRow& form : row.forms) {
     if (!form.applies) continue;
-    forms.push_back(
-        {form.form_name(), row.measured.figures ? form.measured.figures : std::nullopt});
+    forms.push_back({form.form_name(), row.measured.figures ? form.measured.figures : std::nullopt,
+                     form.measured.corrections});
   }
   return forms;
 }
 
 void compare(const std::vector<RecordedForm>& before, Duration retry, TableRow& row) {
-  for (const auto& [name, figures] : before) {
+  for (const auto& [name, figures, incidents] : before) {
     if (!figures) continue;
     row.before = row.before ? worst_of(*row.before, *figures) : *figures;
 
@@ -375,7 +424,7 @@ void compare(const std::vector<RecordedForm>& before, Duration retry, TableRow& 
 
   for (TableRow& form : row.forms) {
     if (!row.measured.figures) form.measured.figures.reset();
-    compare_form(retry, form);
+    compare_form(row.before, retry, form);
     for (const Column column : kColumns) {
       row.changes[column] = std::max(row.changes[column], form.changes[column]);
     }

@@ -1,14 +1,16 @@
 // A baseline is the table of an earlier test, which `holdfast test --update` has recorded. That of
-// src/mylock.json is src/mylock.baseline.json. It stores results, and never the faults that gave
-// them, so a later test derives its faults from what the lock file says then.
+// src/mylock.json is src/mylock.baseline.json. It stores results, and the numbers of the random
+// incidents behind them. A later test derives its faults from what the lock file says then.
 #pragma once
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
 
+#include "scenarios/src/suite/measure/meter.h"
 #include "scenarios/src/suite/table.h"
 
 namespace holdfast::suite {
@@ -16,6 +18,7 @@ namespace holdfast::suite {
 struct RecordedForm {
   std::string name;
   std::optional<Figures> figures;  // Empty if it was not tested.
+  std::set<int> incidents = {};    // See RandomPass::known.
 };
 
 struct Baseline {
@@ -30,6 +33,10 @@ std::string baseline_path(const plan::Subject& subject);
 
 // Returns the baseline that records `table`, which must not be filtered.
 Baseline make_baseline(const plan::Subject& subject, const Table& table);
+
+// Returns the options for the random pass of a test that compares its table with `baseline`.
+PassOptions pass_options(const plan::Subject& subject, const std::optional<Baseline>& baseline,
+                         bool is_recording = false);
 
 // Returns the text of a baseline's file, which has one line for each form and each setting.
 std::string baseline_text(const Baseline& baseline);

@@ -13,10 +13,11 @@
 namespace holdfast::suite {
 
 TableMaker::TableMaker(const plan::Subject& subject, Job job, const std::set<Row>& only,
-                       const std::optional<Baseline>& baseline, const plan::FaultFilter& filter)
+                       const std::optional<Baseline>& baseline, const plan::FaultFilter& filter,
+                       bool is_recording)
     : subject_(subject),
       baseline_(baseline),
-      meter_(subject, job.length),
+      meter_(subject, job.length, pass_options(subject, baseline, is_recording)),
       table_{.job = job,
              .ttl = subject.scenario.lock.options.ttl,
              .retry = subject.scenario.lock.options.retry,

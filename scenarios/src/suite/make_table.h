@@ -18,7 +18,8 @@ class TableMaker {
   // Plans the rows in `only`, or all if that is empty. The subject must be no application. It and
   // the baseline must outlive this object.
   TableMaker(const plan::Subject& subject, Job job, const std::set<Row>& only,
-             const std::optional<Baseline>& baseline, const plan::FaultFilter& filter);
+             const std::optional<Baseline>& baseline, const plan::FaultFilter& filter,
+             bool is_recording);
 
   std::size_t rows() const;
   std::uint64_t forms() const { return queue_.size(); }

@@ -33,7 +33,9 @@ std::shared_ptr<Retest> Retest::with(const TestSetup& setup, const replay::Setti
 }
 
 Retest::Retest(const TestSetup& setup, plan::Subject subject)
-    : setup_(setup), subject_(std::move(subject)), meter_(subject_, setup.job.length) {}
+    : setup_(setup),
+      subject_(std::move(subject)),
+      meter_(subject_, setup.job.length, pass_options(subject_, setup.baseline)) {}
 
 // A resource tells its clients nothing on which their use of the lock depends. So a run has the
 // same holders with any resource, and the meter looks further only where it has seen two.

@@ -75,7 +75,8 @@ def test_false_recovery_after_repair_is_refuted():
     (8103, "power loss"), (8116, "network delay"), (8127, "failover"), (8133, "network delay"),
     (6013, "restart"), (8058, "restart"), (8058, "power loss"), (8127, "power loss"), (8129, "failover"), (8148, "failover"),
     (9001, "network delay"), (9017, "outage"), (9022, "restart"), (9022, "failover"), (9022, "split brain"),
-    (9033, "network delay"), (9042, "server clock"), (9052, "partition"), (9136, "network delay")])
+    (9033, "network delay"), (9042, "server clock"), (9052, "partition"), (9136, "network delay"),
+    (9077, "power loss"), (9106, "restart"), (9106, "power loss"), (9130, "partition"), (9130, "outage")])
 def test_cell_that_was_once_refuted_stands(number, row):
     audit = audit_of(draw_lock_file(number), f"lock-{number}.json")
     audit.attack(*audit.record_table([row]))

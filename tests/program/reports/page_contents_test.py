@@ -105,8 +105,9 @@ def test_form_that_gets_worse_alone_has_its_change_and_its_run():
     assert f'<dt>Run</dt><dd><a href="{form}">' in page and Path("reports-out/test", form).exists()
 
 
+@pytest.mark.fixes(False)
 def test_output_of_a_missed_requirement_has_the_line_of_the_error():
     write("lock.json", {"servers": ONE_SERVER, "lock": driver("many_mistakes", watchdog=True, mistakes="") | {"ttl": "2s"},
-                        "work": "1s", "max_blocked": {"restart": "1ms"}})
-    result = holdfast("test --row restart --jobs=1", status=1)
-    assert re.search(r"(?s)\noutput .*Traceback.* A: redis.exceptions.ConnectionError", result.output)
+                        "work": "1s", "max_blocked": {"outage": "1ms"}})
+    result = holdfast("test --row outage --jobs=1", status=1)
+    assert re.search(r"(?s)\noutput .*Traceback.* A: redis.exceptions.\w+Error", result.output)

@@ -33,7 +33,8 @@ def test_required_rows_are_known_before_any_fault_is_tried():
     assert any(re.fullmatch(r"mylock.json: pause: one holder up to [\d.]+ s, .*; needs 5 s", line) for line in printed)
 
     cut, work, *_ = counted("test --jobs=1 --budget 12runs", status=1)
-    assert table() == {name: rows[name] for name in REQUIRED} and work < all_work / 5
+    assert table() == {name: rows[name] for name in REQUIRED}
+    assert work < all_work * 0.6  # These rows have two thirds of the random incidents.
     assert cut.searches[0]["missing_rows"] == [name for name in rows if name not in REQUIRED]
 
 

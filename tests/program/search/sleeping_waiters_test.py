@@ -49,7 +49,9 @@ def test_built_in_lock_recovers_no_sooner_for_having_slept(servers, lock):
         judge(f"test --row=outage --row=partition {option}", lock, servers=servers)
         return {name: row["blocked"] for name, row in table().items()}
 
-    assert blocked("") == blocked("--every-poll")
+    # Runs with all polls are more work, so fewer random incidents can lengthen their cells.
+    slept, polled = blocked(""), blocked("--every-poll")
+    assert slept.keys() == polled.keys() and all(slept[row] >= polled[row] for row in slept)
 
 
 @pytest.mark.long

@@ -35,8 +35,8 @@ def polling(waiter, ttl, retry):
 COMMANDS = {
     "catalogue scenario": ("run gc-pause", None, (1_200, 850_000, 0)),
     "one run with expected harm": ("run lock.json --seeds 1", LOST_KEY, (12, 12_000, 0)),
-    "built-in lock": ("test", on_one_server({"ttl": "30s"}, work="5s"), (2_500, 1_370_000, 0)),
-    "built-in lock with a long TTL": ("test", on_one_server({"ttl": "10m"}, work="100s"), (2_750, 8_500_000, 0)),
+    "built-in lock": ("test", on_one_server({"ttl": "30s"}, work="5s"), (5_550, 2_700_000, 0)),
+    "built-in lock with a long TTL": ("test", on_one_server({"ttl": "10m"}, work="100s"), (4_800, 11_800_000, 0)),
     "lock with a bug": ("test", on_one_server({"protocol": "get-then-del", "ttl": "2s"}), (350, 60_000, 0)),
     "driver that polls": ("test --faults=crash", polling("steady", "30s", "100ms"), (460, 148_000, 18_000)),
     "driver that counts its attempts": ("test --faults=crash --budget=60runs", polling("gives-up", "5s", "10ms"), (97, 131_000, 25_000)),
@@ -58,8 +58,8 @@ def test_work_is_within_its_limits(name):
 
 
 def test_work_on_sentinel_is_within_its_limits():
-    # The table ends each fault at every instant that a run reveals, so that no cell rests on luck.
-    assert_within((14_500, 33_400_000, 0), record(PROTECTED).output)
+    # The table ends each fault at every instant that a run reveals, and adds random incidents, so that no cell rests on luck.
+    assert_within((19_200, 47_700_000, 0), record(PROTECTED).output)
 
 
 def test_expected_harm_gets_tested_fixes_after_many_runs_or_on_request():

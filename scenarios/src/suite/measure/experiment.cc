@@ -55,7 +55,7 @@ void keep_calling(const Stage& stage, Step& acquire) {
 }
 
 std::vector<Step> holder_steps(const Stage& stage, const Experiment& experiment) {
-  std::vector<Step> steps{{.kind = Step::Kind::sleep, .duration = Stage::kStart}};
+  std::vector<Step> steps{{.kind = Step::Kind::sleep, .duration = experiment.start}};
   const auto add = [&](int times, const std::vector<Step>& job) {
     if (times == 1) steps.insert(steps.end(), job.begin(), job.end());
     if (times > 1) steps.push_back({.kind = Step::Kind::repeat, .times = times, .steps = job});
@@ -87,6 +87,10 @@ std::vector<Step> holder_steps(const Stage& stage, const Experiment& experiment)
     job.front().wait = stage.waiting_rival(experiment.size).wait;
     keep_calling(stage, job.front());
   }
+  // A project's function may count its failed calls, and then do without the lock.
+  const bool is_cut_off = experiment.variant->target == FaultVariant::Target::holder &&
+                          experiment.onset.phase == kBeforeAcquire;
+  if (is_cut_off && stage.parts.has_own_wait()) keep_calling(stage, job.front());
   add(1, job);
   add(experiment.later_jobs, job_steps(stage, {}, experiment.job));
   return steps;
@@ -244,7 +248,7 @@ std::optional<model::Scenario> Stage::scenario_of(const Experiment& experiment) 
   }
 
   // A lock may leave the key of each earlier job to expire.
-  const Duration before = kStart + experiment.earlier_jobs * parts.ttl + experiment.idle;
+  const Duration before = experiment.start + experiment.earlier_jobs * parts.ttl + experiment.idle;
   Duration jobs = (2 + experiment.later_jobs) * experiment.job;
   for (const Rival& rival : experiment.rivals) jobs += rival.jobs * rival.job.value_or(Duration());
   const Duration wait = waiting_rival(experiment.size).wait + experiment.patience;

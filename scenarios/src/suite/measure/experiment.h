@@ -45,6 +45,7 @@ enum Phase : std::uint16_t {
   kWhileIdle = 1 << 15,
 };
 using Phases = int;
+inline constexpr Phases kWhileKeyIsOld = kBeforeRenewal | kWriteAtRenewal | kBeforeWrite;
 
 // When a fault begins.
 struct Onset {
@@ -70,8 +71,6 @@ struct Placement {
   }
 };
 
-struct Attack;
-
 // One set of faults by which a form of an incident can happen.
 struct FaultVariant {
   enum class Target : std::uint8_t { servers, holder, rival };
@@ -88,11 +87,12 @@ struct FaultVariant {
   bool ignores_size = false;    // It is over at once, although its row has a size.
   bool stops_masters = false;   // They are silent for its size, which can start a failover.
   bool needs_repair = false;    // It lasts until Placement::repair_after.
+  bool may_end_early = false;   // That repair may come at any time.
   // The old master replicates until the promotion, so only a grant between that and the client's
   // move to the new master can be lost. That time may be short.
   bool is_planned = false;
   Duration old_master_lingers{};  // How much longer than Stage::takeover it may grant locks.
-  std::vector<const Attack*> attacks = {};
+  Duration critical_size{};       // If not 0, it may do harm although a larger size does not.
 };
 
 // A way in which an incident happens, as an operator would name it. Each has its own figures.
@@ -110,6 +110,7 @@ struct Rival {
 };
 
 struct Experiment {
+  static constexpr Ms kUsualStart{500};
   const FaultVariant* variant = nullptr;
   Onset onset = {};
   Duration size{};
@@ -117,7 +118,8 @@ struct Experiment {
   std::optional<Duration> repair_after = {};
   Duration patience{};  // Each rival waits this much longer.
 
-  int earlier_jobs = 0;  // A first does this many short jobs, and then sleeps for `idle`.
+  Ms start = kUsualStart;  // When A first calls.
+  int earlier_jobs = 0;    // A first does this many short jobs, and then sleeps for `idle`.
   Duration idle{};
   Duration job{};
   bool waits = true;   // If false, A makes only one attempt for its job.
@@ -145,8 +147,8 @@ struct Stage {
   const plan::TrialParts parts;
   const plan::Incidents incidents{parts};
 
-  // When A first calls. Clients have connected by then, and a fault can begin before it.
-  static constexpr Ms kStart{500};
+  // When A usually first calls. Clients have connected by then, and a fault can begin before it.
+  static constexpr Ms kStart = Experiment::kUsualStart;
   Ms round_trip{1};  // The slowest without a fault.
   Ms lead{1};        // The time in which a rival can connect, get a free lock and read the data.
   Ms short_job{1};   // Long enough for a rival to arrive and be refused.
@@ -159,6 +161,9 @@ struct Stage {
       takeover + parts.long_wait +
       std::max(Duration(check::kLongestRecovery),
                2 * find_server(subject.scenario, incidents.master)->monitor.failover_timeout)};
+  // What a run costs besides its events. This limits the random pass to a few thousand of the
+  // cheapest runs, or to about a tenth of the runs of a test with a driver.
+  const std::int64_t work_of_run = subject.scenario.lock.driver() != nullptr ? 50'000 : 4'000;
   std::optional<Duration> timeout = {};  // When A gives up on a reply, if it does within a TTL.
   std::vector<std::string> keys = {};    // What a holder has on the servers.
 };

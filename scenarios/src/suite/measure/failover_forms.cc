@@ -15,107 +15,6 @@ using plan::Promotion;
 // A replica acknowledges its master's writes once a second, so a shorter lag goes unnoticed.
 constexpr Ms kLongestLag{1'000};
 
-// Finds the longest sleep between two jobs after which the old master still grants A the lock,
-// although a fault began after the first. Its second job then reaches furthest into the new
-// master's time.
-void sleep_until_latest_grant(FormMeter& meter, Experiment& experiment) {
-  const Stage& stage = meter.stage();
-  Experiment probe = experiment;
-  probe.job = std::min<Duration>(meter.job(), stage.short_job);
-  const auto is_granted = [&](Duration idle) {
-    probe.idle = idle;
-    const WitnessPtr alone = meter.run(probe);
-    return alone->seen.holds_of_a.size() > 1 && !alone->seen.holds_of_a[1].is_from_new_master;
-  };
-
-  const FaultVariant& variant = *experiment.variant;
-  const Duration resolution =
-      std::max<Duration>(stage.lead, variant.is_planned ? Duration() : meter.job() / 50);
-  Duration granted = stage.lead;
-  Duration refused = stage.takeover + variant.old_master_lingers + stage.lead;
-  if (is_granted(refused)) {
-    granted = refused;
-  } else if (is_granted(granted)) {
-    while (refused - granted > resolution) {
-      const Duration middle = std::chrono::floor<Ms>((granted + refused) / 2);
-      (is_granted(middle) ? granted : refused) = middle;
-    }
-  }
-  experiment.idle = granted;
-}
-constexpr Attack kLatestGrant{
-    .name = "latest grant", .phases = kBetweenJobs, .prepare = sleep_until_latest_grant};
-
-// A rival that comes after the promotion meets what the new master has kept of A's job.
-void try_rival_after_promotion(FormMeter& meter, Experiment experiment) {
-  experiment.rivals = {meter.stage().waiting_rival({})};
-  experiment.rivals.front().arrival += experiment.job + experiment.variant->promotes_after;
-  meter.contest(experiment);
-}
-constexpr Attack kRivalAfterPromotion{.name = "rival after the promotion",
-                                      .phases = ~kBetweenJobs,
-                                      .recovery = try_rival_after_promotion};
-
-// Keeps the lock in use while the old master lingers. Its writes after the promotion still reach
-// the other replicas, which then need a full sync before they can confirm a WAIT.
-void try_diverged_replicas(FormMeter& meter, Experiment experiment) {
-  if (experiment.variant->old_master_lingers == Duration()) return;
-  // Twenty jobs outlast the second after which a Sentinel redirects the replicas.
-  Rival steady = meter.stage().waiting_rival({});
-  steady.job = std::min<Duration>(meter.job(), Ms(100));
-  steady.jobs = 20;
-  experiment.rivals = {steady};
-  meter.contest(experiment);
-}
-constexpr Attack kDivergedReplicas{
-    .name = "diverged replicas", .phases = kBeforeAcquire, .recovery = try_diverged_replicas};
-
-constexpr Attack kUnreplicatedCounter{
-    .name = "unreplicated counter", .phases = kBeforeAcquire, .recovery = try_lost_counter};
-
-// Lets a master that is being replaced issue tokens that its successor never sees. The resource
-// then rejects the jobs of a rival there until the second counter has caught up.
-void try_forked_counter(FormMeter& meter, Experiment experiment) {
-  const Stage& stage = meter.stage();
-  if (!checks_tokens(stage)) return;
-  experiment.later_jobs = kJobsBeforeLostCounter - 1;
-  Rival& rival = experiment.rivals.emplace_back(stage.waiting_rival({}));
-  rival.arrival += kJobsBeforeLostCounter * (experiment.job + 3 * stage.lead);
-  if (meter.run(experiment)->seen.has_ordered_tokens) return;
-
-  rival.job = meter.job();
-  rival.jobs = kJobsBeforeLostCounter;
-  meter.run(experiment);
-}
-constexpr Attack kForkedCounter{
-    .name = "forked counter", .phases = kBeforeAcquire, .recovery = try_forked_counter};
-
-// A grant that waits for a replica to return uses up a part of the lease. How much depends on where
-// in an attempt that return falls, so this moves a caller's attempts across it in steps.
-void try_slow_confirmation(FormMeter& meter, Experiment experiment) {
-  constexpr int kSteps = 16;  // One of them comes within about 6 % of the longest wait.
-  const Stage& stage = meter.stage();
-  const Duration ttl = stage.parts.ttl, attempt = stage.timeout.value_or(ttl / 4);
-  const bool can_outlast_lease = !stage.parts.has_watchdog && meter.job() + attempt >= ttl;
-  if (!can_outlast_lease || stage.incidents.replicas.empty() || experiment.seed > 1) return;
-
-  const FaultVariant& variant = *experiment.variant;
-  const FormRecord& record = meter.record();
-  const Duration repair = variant.promotes_after + stage.takeover + ttl;
-  if (variant.needs_repair) experiment.repair_after = repair;
-  const Duration cycle = attempt + stage.subject.scenario.lock.options.retry;
-  for (int step = 0; step < kSteps; ++step) {
-    if (!record.has_one_holder() && record.tolerance() == Duration()) return;
-    const Duration size = variant.ignores_size ? Duration() : record.tolerance();
-    Rival caller = stage.waiting_rival(size);
-    caller.arrival += std::chrono::ceil<Ms>(experiment.job + cycle * step / kSteps);
-    caller.wait += repair + kUntilDemoted + plan::kResync;
-    caller.job = meter.job();
-    experiment.rivals = {caller};
-    meter.try_size(experiment, size);
-  }
-}
-
 // The incidents that replace the first master that has replicas.
 class Failovers {
  public:
@@ -369,20 +268,9 @@ class Failovers {
 
 }  // namespace
 
-const Attack kSlowConfirmation{
-    .name = "slow confirmation", .phases = kBeforeRelease, .recovery = try_slow_confirmation};
+Forms failovers(const Stage& stage) { return Failovers(stage).failovers(); }
 
-Forms failovers(const Stage& stage) {
-  return with({&kLatestGrant, &kUnreplicatedCounter, &kDivergedReplicas, &kRivalAfterPromotion,
-               &kSlowConfirmation},
-              Failovers(stage).failovers());
-}
-
-Forms split_brains(const Stage& stage) {
-  return with({&kLatestGrant, &kLostRelease, &kLostCounter, &kForkedCounter, &kRivalAfterPromotion,
-               &kSlowConfirmation},
-              Failovers(stage).split_brains());
-}
+Forms split_brains(const Stage& stage) { return Failovers(stage).split_brains(); }
 
 Variants in_both_orders(const Stage& stage, const FaultVariant& hang) {
   const plan::Incidents& incidents = stage.incidents;

@@ -5,8 +5,8 @@
 
 #include <holdfast/detail/assert.h>
 
+#include "scenarios/src/suite/measure/luck.h"
 #include "scenarios/src/suite/measure/onsets.h"
-#include "scenarios/src/suite/measure/slow_tcp.h"
 
 namespace holdfast::suite {
 namespace {
@@ -26,15 +26,18 @@ Duration largest_size(const Stage& stage, Duration job, const RowInfo& row, Dura
   return std::max({usual, for_failover, required});
 }
 
-// Returns the functions that the experiment's attacks have in this member.
-template <class Hook>
-std::vector<Hook> hooks(const Experiment& experiment, Hook Attack::* member) {
-  std::vector<Hook> all;
-  for (const Attack* attack : experiment.variant->attacks) {
-    const bool applies = (attack->phases & experiment.onset.phase) != 0;
-    if (applies && attack->*member != nullptr) all.push_back(attack->*member);
+Experiment overlap_at(const Stage& stage, const FaultVariant& variant, const Onset& onset,
+                      Duration job) {
+  Experiment experiment{.variant = &variant, .onset = onset, .job = job};
+  // Only a call that the fault has hit can leave something behind for the next one.
+  if ((onset.phase & (kInAcquire | kBeforeRelease | kInRelease)) != 0) experiment.later_jobs = 1;
+  if (onset.phase == kAfterRace) experiment.rivals = {{.arrival = Stage::kStart, .job = job}};
+  if ((onset.phase & (kBetweenJobs | kGrantedAgain | kWhileIdle)) != 0) {
+    experiment.earlier_jobs = 1;
+    experiment.idle = stage.lead;
   }
-  return all;
+  experiment.waits = (onset.phase & (kAfterRace | kBetweenJobs | kWhileIdle)) == 0;
+  return experiment;
 }
 
 }  // namespace
@@ -51,7 +54,7 @@ void FormMeter::start_with_harm(const WitnessPtr& without_fault) {
   record_.lower_tolerance({});
 }
 
-RowMeasurement FormMeter::measure(const FaultForm& form) && {
+void FormMeter::run_plan(const FaultForm& form) {
   HOLDFAST_CHECK(!form.variants.empty());
   if (row_.sizes_job() && required_) try_whole_job(form.variants.front(), *required_);
   if (row_.id == Row::no_fault) {
@@ -62,7 +65,6 @@ RowMeasurement FormMeter::measure(const FaultForm& form) && {
 
   find_overlaps(form);
   find_blocked_times(form);
-  confirm_blocked_time();
   if (!record_.has_witness() && last_inexact_) {
     must_be_exact_ = true;  // Even a harmless form has a page.
     try_size(*last_inexact_, last_inexact_->size);
@@ -74,7 +76,9 @@ RowMeasurement FormMeter::measure(const FaultForm& form) && {
     must_be_exact_ = true;
     run({.variant = &form.variants.front(), .size = longest});
   }
-  return std::move(record_).finish(form);
+
+  must_be_exact_ = false;
+  record_.end_plan();
 }
 
 // -- Runs
@@ -86,8 +90,10 @@ WitnessPtr FormMeter::run(const Experiment& experiment) {
   // larger by that much. A requirement is not, because to miss it needs harm at its own size.
   const Duration size = experiment.size, largest = record_.largest();
   if (size > Duration() && size != required_ && size != largest) actual.size += stage_.lead;
-  if (actual.variant->drops_packets && !actual.heals && size != largest) {
-    actual.seed = seed_with_slow_tcp(stage_, actual);
+  const bool is_first_seed = actual.seed == plan::kTrialSeed;
+  if (actual.variant->drops_packets && is_first_seed && !actual.heals && size != largest) {
+    // The first packet leaves up to a lead after the onset.
+    actual.seed = seed_with_slow_tcp(actual.size - stage_.lead);
   }
   if (actual.onset.phase == kWhileIdle) {
     const Duration length =
@@ -101,9 +107,11 @@ WitnessPtr FormMeter::run(const Experiment& experiment) {
 // `size` is what the run says about the tolerance. `origin` is its experiment, if it has one.
 WitnessPtr FormMeter::run(std::optional<model::Scenario> scenario, std::uint64_t seed,
                           Duration size, const Experiment* origin) {
+  work_ += stage_.work_of_run;
   std::optional<Duration> confirmed;
   const auto simulate = [&] {
     Observation seen = observe(stage_, *scenario, seed, size);
+    work_ += seen.events;
     if (seen.blocked != kForEver || origin == nullptr) return seen;
     if (!confirmed) confirmed = confirm_block(*origin, Duration(seen.measured.blocked_at));
     seen.blocked = *confirmed;
@@ -135,10 +143,6 @@ WitnessPtr FormMeter::run(std::optional<model::Scenario> scenario, std::uint64_t
   auto witness = std::make_shared<const Witness>(
       Witness{std::move(scenario).value_or(model::Scenario()), seed, std::move(seen)});
   record_.add(witness, size);
-  if (origin != nullptr && witness->seen.promotion && may_elect(*origin)) {
-    Slowest& slowest = slowest_elections_[origin->onset.phase];
-    if (witness->seen.blocked > slowest.blocked) slowest = {*origin, witness->seen.blocked};
-  }
   return witness;
 }
 
@@ -168,20 +172,12 @@ void FormMeter::try_whole_job(const FaultVariant& no_fault, Duration length) {
 
 // -- Two holders
 
-WitnessPtr FormMeter::contest(const Experiment& experiment) {
-  return contest(experiment, run(experiment));
-}
-
-// `first` is the experiment's run. In a repetition, `original` is the run without the last rival.
 WitnessPtr FormMeter::contest(const Experiment& experiment, const WitnessPtr& first,
                               const Observation* original) {
   const Observation& seen = first->seen;
-  if (seen.has_harm()) {
-    if (experiment.size == record_.largest() || experiment.variant->ignores_size) {
-      for (const auto hook : hooks(experiment, &Attack::if_harmful)) hook(*this, experiment, seen);
-    }
-    return first;
-  }
+  const bool is_largest = experiment.size == record_.largest() || experiment.variant->ignores_size;
+  if (seen.has_harm() && is_largest) aim_at_data(experiment, seen);
+  if (seen.has_harm()) return first;
   if (experiment.rivals.size() == 2) return nullptr;
 
   // A rival that got the lock can lose its key too, to a late command of A.
@@ -195,7 +191,7 @@ WitnessPtr FormMeter::contest(const Experiment& experiment, const WitnessPtr& fi
     // Some locks treat a caller that has been waiting better than a new one.
     if ((experiment.onset.phase & (kGranted | kBeforeRenewal)) != 0 &&
         experiment.size == record_.tolerance()) {
-      rivals.push_back({Stage::kStart + stage_.lead, experiment.job + experiment.size});
+      rivals.push_back({experiment.start + stage_.lead, experiment.job + experiment.size});
     }
   }
 
@@ -204,11 +200,7 @@ WitnessPtr FormMeter::contest(const Experiment& experiment, const WitnessPtr& fi
     contested.rivals.push_back(rival);
     if (WitnessPtr harm = contest(contested, run(contested), &seen)) return harm;
   }
-  if (!experiment.rivals.empty()) return nullptr;
-  for (const auto hook : hooks(experiment, &Attack::if_harmless)) {
-    if (WitnessPtr harm = hook(*this, experiment, seen)) return harm;
-  }
-  return nullptr;
+  return experiment.rivals.empty() ? aim_at_harmless(experiment, seen) : nullptr;
 }
 
 WitnessPtr FormMeter::try_size(Experiment experiment, Duration size) {
@@ -254,54 +246,39 @@ void FormMeter::bisect(Experiment experiment, const Observation& harm) {
   }
   must_be_exact_ = false;
   record_.lower_tolerance(safe);
-  least_tolerated_ = experiment;
 }
 
 void FormMeter::find_overlaps(const FaultForm& form) {
   // Whatever a fault does to a holder has happened by then, so the rest of a job adds only cost.
   const Duration long_job = std::min(job_, record_.largest() + stage_.takeover + 3 * ttl_);
-  std::vector<std::pair<Experiment, Duration>> tried;  // Each with the tolerance that it left.
+  std::vector<Duration> tolerances;  // The one that each experiment has left.
   for (const Onset& onset : find_onsets(stage_, long_job, {})) {
     const bool is_whole = onset.phase == kBeforeWrite || row_.id == Row::no_fault;
     for (const FaultVariant& variant : form.variants) {
       if ((variant.for_overlap & onset.phase) == 0) continue;
       const Duration job = onset.job.value_or(is_whole ? job_ : long_job);
-      const Experiment experiment{.variant = &variant, .onset = onset, .job = job};
-      find_overlap(experiment);
-      tried.emplace_back(experiment, record_.tolerance());
+      find_overlap(overlaps_.emplace_back(overlap_at(stage_, variant, onset, job)));
+      tolerances.push_back(record_.tolerance());
     }
   }
 
-  // Even the number of round trips in a call can depend on a race.
-  if (least_tolerated_) confirm_tolerance(*least_tolerated_);
-
   // A smaller fault is not always milder, so each experiment must also meet the final size.
-  for (const auto& [experiment, tolerance] : tried) {
-    if (tolerance != record_.tolerance()) find_overlap(experiment);
+  for (std::size_t i = 0; i < overlaps_.size(); ++i) {
+    if (tolerances[i] != record_.tolerance()) find_overlap(overlaps_[i]);
   }
-  for (const auto& [experiment, tolerance] : tried) {
-    for (const auto hook : hooks(experiment, &Attack::after_overlap)) hook(*this, experiment);
-  }
+  for (const Experiment& experiment : overlaps_) aim_at_tolerance(experiment);
 }
 
 void FormMeter::find_overlap(Experiment experiment) {
-  const Phase phase = experiment.onset.phase;
-  // Only a call that the fault has hit can leave something behind for the next one.
-  if ((phase & (kInAcquire | kBeforeRelease | kInRelease)) != 0) experiment.later_jobs = 1;
-  if (phase == kAfterRace) experiment.rivals = {{.arrival = Stage::kStart, .job = experiment.job}};
-  if ((phase & (kBetweenJobs | kGrantedAgain | kWhileIdle)) != 0) {
-    experiment.earlier_jobs = 1;
-    experiment.idle = stage_.lead;
-  }
-  experiment.waits = (phase & (kAfterRace | kBetweenJobs | kWhileIdle)) == 0;
-
   const std::uint64_t seeds = seeds_for(experiment);
   BestChance best;
   bool is_close = false;
   for (; !is_settled(); ++experiment.seed) {
     const bool is_extra = experiment.seed > seeds;
     if (is_extra && (!is_close || experiment.seed > kSeedsOfCloseElection)) return;
-    for (const auto hook : hooks(experiment, &Attack::prepare)) hook(*this, experiment);
+    if (row_.needs_promotion && experiment.onset.phase == kBetweenJobs) {
+      sleep_until_latest_grant(experiment);
+    }
     experiment.size = has_size(experiment) ? record_.largest() : Duration();
     if (is_extra && !best.add(run(experiment)->seen)) continue;
 
@@ -326,8 +303,7 @@ WitnessPtr FormMeter::try_sizes(const Experiment& experiment) {
     if (!largest) largest = at_tolerance;
   }
 
-  std::vector<Duration> sizes;
-  for (const auto hook : hooks(experiment, &Attack::overlap_sizes)) hook(*this, experiment, sizes);
+  std::vector<Duration> sizes = critical_sizes(experiment);
   if (required_) sizes.push_back(*required_);
   for (const Duration size : sizes) {
     if (size > Duration() && size <= record_.tolerance()) try_size(experiment, size);
@@ -338,9 +314,6 @@ WitnessPtr FormMeter::try_sizes(const Experiment& experiment) {
 // Repeats the run `alone` so that its fault ends at each dangerous instant. The seed is the same,
 // so the runs are too until then.
 void FormMeter::try_ends(Experiment experiment, const Observation& alone) {
-  for (const auto hook : hooks(experiment, &Attack::ends)) {
-    if (!is_settled()) hook(*this, experiment, alone);
-  }
   if (row_.size_is_length && has_size(experiment)) {
     for (const Duration length : alone.ends) {
       const Duration size = length - stage_.lead;  // run() adds that.
@@ -349,6 +322,8 @@ void FormMeter::try_ends(Experiment experiment, const Observation& alone) {
           record_.data() == Data::fenced ? record_.largest() : record_.tolerance();
       if (size > Duration() && size < limit) try_size(experiment, size);
     }
+  } else if (experiment.variant->may_end_early && !is_settled()) {
+    aim_at_return(experiment, alone);
   } else if (row_.needs_promotion && experiment.variant->needs_repair) {
     for (const Duration length : alone.ends_after_promotion) {
       if (!record_.has_one_holder()) return;
@@ -369,8 +344,13 @@ void FormMeter::find_blocked_times(const FaultForm& form) {
     for (const Onset& onset : onsets) {
       if ((variant.for_recovery & onset.phase) == 0) continue;
       Experiment experiment{.variant = &variant, .onset = onset, .heals = true, .job = short_job};
+      if (onset.phase == kBetweenJobs) {
+        experiment.earlier_jobs = 1;
+        experiment.idle = 2 * stage_.round_trip;  // The fault begins after the first.
+      }
+      recoveries_.push_back(experiment);
       for (; experiment.seed <= seeds_for(experiment); ++experiment.seed) {
-        for (const auto hook : hooks(experiment, &Attack::recovery)) hook(*this, experiment);
+        aim_at_recovery(experiment);
         find_blocked_time(experiment);
       }
     }
@@ -379,11 +359,7 @@ void FormMeter::find_blocked_times(const FaultForm& form) {
 
 void FormMeter::find_blocked_time(Experiment experiment) {
   const Phase phase = experiment.onset.phase;
-  if (phase == kBetweenJobs) {
-    if (!has_size(experiment)) return;  // It is over before the next call.
-    experiment.earlier_jobs = 1;
-    experiment.idle = 2 * stage_.round_trip;  // The fault begins after the first.
-  }
+  if (phase == kBetweenJobs && !has_size(experiment)) return;  // It is over before the next call.
 
   for (const Duration size : recovery_sizes(experiment)) {
     // A key that the fault leaves behind blocks for the rest of its TTL, which may not beat the
@@ -419,7 +395,6 @@ std::vector<Duration> FormMeter::recovery_sizes(const Experiment& experiment) co
   std::vector<Duration> sizes{stage_.short_job};
   const Ms timed_out = std::chrono::ceil<Ms>(stage_.timeout.value_or(ttl_ / 4) + stage_.lead);
   if (timed_out < ttl_) sizes.emplace_back(timed_out);
-  for (const auto hook : hooks(experiment, &Attack::recovery_sizes)) hook(*this, experiment, sizes);
   // A client that backs off is slowest to return after a long time.
   if (experiment.variant->stops_masters) sizes.push_back(record_.largest());
   return sizes;
@@ -427,38 +402,9 @@ std::vector<Duration> FormMeter::recovery_sizes(const Experiment& experiment) co
 
 // -- Luck
 
-void FormMeter::confirm_tolerance(Experiment experiment) {
-  if (record_.has_one_holder()) return;
-  for (std::uint64_t i = 1; i <= kSeedsOfRace && record_.tolerance() > Duration(); ++i) {
-    experiment.seed = kSeedsOfSlowTcp + i;
-    try_size(experiment, record_.tolerance());
-  }
-}
-
-// Repeats the elections that have blocked the lock for longest, with other seeds.
-void FormMeter::confirm_blocked_time() {
-  for (auto [phase, slowest] : std::exchange(slowest_elections_, {})) {
-    // A slow election takes up to twice as long as a fast one.
-    if (record_.blocked() >= kUntilRepaired || slowest.blocked < record_.blocked() / 2) continue;
-
-    // A time that hardly differs between the first seeds is that of an expiry.
-    bool varies = false;
-    for (std::uint64_t seed = kSeedsOfElection + 1;
-         seed <= (varies ? kSeedsOfCloseElection : 2 * kSeedsOfElection); ++seed) {
-      slowest.experiment.seed = seed;
-      const Duration blocked = run(slowest.experiment)->seen.blocked;
-      varies |= std::chrono::abs(blocked - slowest.blocked) > record_.blocked() / 20;
-    }
-  }
-}
-
 std::uint64_t FormMeter::seeds_for(const Experiment& experiment) const {
-  std::uint64_t seeds = may_elect(experiment) ? kSeedsOfElection : 1;
-  if ((experiment.onset.phase & (kAfterRace | kDuringFsync)) != 0) seeds = kSeedsOfRace;
-  for (const auto hook : hooks(experiment, &Attack::seeds)) {
-    seeds = std::max(seeds, hook(*this, experiment));
-  }
-  return seeds;
+  if ((experiment.onset.phase & (kAfterRace | kDuringFsync)) != 0) return kSeedsOfRace;
+  return may_elect(experiment) ? kSeedsOfElection : 1;
 }
 
 // Returns true if an earlier election than that of `alone` could make the cell worse.
@@ -484,7 +430,6 @@ bool FormMeter::has_size(const Experiment& experiment) const {
   return row_.has_size && !experiment.variant->ignores_size;
 }
 
-// Returns true if no run can make the cells about holders and data any worse.
 bool FormMeter::is_settled() const {
   return !record_.has_one_holder() && record_.tolerance() == Duration() && !record_.lacks_damage();
 }

@@ -1,11 +1,10 @@
-// What the files *_forms.cc have in common. Each has the forms of some rows, and their attacks.
+// What the files *_forms.cc have in common. Each has the forms of some rows.
 #pragma once
 
 #include <functional>
-#include <initializer_list>
 #include <vector>
 
-#include "scenarios/src/suite/measure/form_meter.h"
+#include "scenarios/src/suite/measure/form_record.h"
 
 namespace holdfast::suite {
 
@@ -13,7 +12,6 @@ using Forms = std::vector<FaultForm>;
 using Variants = std::vector<FaultVariant>;
 using PlacedFaults = std::function<Faults(const Placement&)>;
 using Target = FaultVariant::Target;
-using Attacks = std::initializer_list<const Attack*>;
 
 inline constexpr Phases kAtCommands = kInAcquire | kInRenewal | kInRelease;
 inline constexpr Phases kBeforeCalls = kBeforeAcquire | kBeforeRenewal | kBeforeRelease;
@@ -22,7 +20,6 @@ inline constexpr Phases kWhileWorking = kWhileHolding | kWriteAtRenewal | kBefor
 
 // client_forms.cc
 Forms jobs();
-Forms long_jobs();
 Forms pauses();
 Forms client_clocks();
 Forms client_crashes();
@@ -33,7 +30,6 @@ Forms network_delays(const Stage& stage);
 Forms partitions(const Stage& stage);
 Forms outages(const Stage& stage);
 Forms dropped_replies(const Stage& stage);
-extern const Attack kLateGrant;
 
 // server_forms.cc
 Forms server_clocks(const Stage& stage);
@@ -41,24 +37,14 @@ Forms minority_outages(const Stage& stage);
 Forms restarts(const Stage& stage, plan::Stop stop);
 Forms evictions(const Stage& stage);
 Forms slot_migrations(const Stage& stage);
-extern const Attack kLostRelease, kLostCounter;
-void try_lost_counter(FormMeter& meter, Experiment experiment);
 
 // failover_forms.cc
 Forms failovers(const Stage& stage);
 Forms split_brains(const Stage& stage);
-extern const Attack kSlowConfirmation;
 // A Cluster's master that resumes after a hang reads either its clients' commands first, or the
 // news of its successor. The seed decides that. Returns `hang`, and for a Cluster also a variant in
 // which the commands always come first.
 Variants in_both_orders(const Stage& stage, const FaultVariant& hang);
-
-// A server that loses its fencing counter issues this many tokens again.
-inline constexpr int kJobsBeforeLostCounter = 10;
-
-inline bool checks_tokens(const Stage& stage) {
-  return stage.parts.resource != nullptr && stage.parts.resource->fencing;
-}
 
 // Returns where to begin a fault after which the masters return.
 inline Phases before_return(const Stage& stage) {
@@ -66,14 +52,6 @@ inline Phases before_return(const Stage& stage) {
 }
 
 inline Forms only(const FaultVariant& variant) { return {{"", {variant}}}; }
-
-// Adds the attacks to each variant.
-inline Forms with(Attacks attacks, Forms forms) {
-  for (FaultForm& form : forms) {
-    for (FaultVariant& one : form.variants) one.attacks.insert(one.attacks.end(), attacks);
-  }
-  return forms;
-}
 
 // Returns a fault on the links from the victim to the masters, which lasts for its size if it has
 // one.

@@ -20,7 +20,8 @@ FormRecord::FormRecord(const Stage& stage, Row row, Duration largest)
 
 void FormRecord::add(const WitnessPtr& run, Duration size) {
   const Observation& seen = run->seen;
-  result_.has_cut_runs |= !seen.is_complete;
+  const bool is_planned = !figures_.planned;
+  result_.has_cut_runs |= is_planned && !seen.is_complete;
   if (run->scenario.clients.empty()) return;  // It exceeded a limit, and so has not run.
 
   for (const check::Finding& bug : seen.bugs) result_.bugs.try_emplace(bug.key(), run);
@@ -31,7 +32,7 @@ void FormRecord::add(const WitnessPtr& run, Duration size) {
   if (!seen.is_exact) return;
 
   ByColumn<WitnessPtr>& witnesses = result_.witnesses;
-  if (!has_witness() || seen.blocked > figures_.blocked) {
+  if (!has_witness() || seen.blocked > (is_planned ? figures_.blocked : least_new_block())) {
     figures_.blocked = seen.blocked;
     witnesses[Column::blocked] = run;
   }
@@ -43,7 +44,7 @@ void FormRecord::add(const WitnessPtr& run, Duration size) {
   };
   const WitnessPtr& shown = witnesses[Column::holders];
   if (figures_.has_one_holder &&
-      (!shown || hardness(seen, size) > hardness(shown->seen, shown_size_))) {
+      (!shown || (is_planned && hardness(seen, size) > hardness(shown->seen, shown_size_)))) {
     witnesses[Column::holders] = witnesses[Column::data] = run;
     shown_size_ = size;
   }
@@ -73,7 +74,7 @@ void FormRecord::lower_tolerance(Duration size) {
   figures_.tolerance = size;
 }
 
-RowMeasurement FormRecord::finish(const FaultForm& form) && {
+RowMeasurement FormRecord::finish(const FaultForm& form, std::set<int> corrections) && {
   if (row_.has_size) {
     const Duration completed = *std::prev(completed_sizes_.upper_bound(figures_.tolerance));
     figures_.is_bounded = figures_.has_one_holder && completed < figures_.tolerance;
@@ -83,6 +84,7 @@ RowMeasurement FormRecord::finish(const FaultForm& form) && {
   if (figures_.has_one_holder) figures_.servers = form.servers;
   figures_.data = data();
   figures_.blocked = rounded_blocked_time();
+  result_.corrections = std::move(corrections);
 
   result_.form.values.fill(form.name);
   if (is_tested_) result_.figures = figures_;
@@ -95,7 +97,7 @@ bool FormRecord::would_change(const Observation& seen, Duration size, Duration e
       seen.has_harm() && (figures_.has_one_holder || size < shown_size_ ||
                           seen.measured.data > result_.witnesses[Column::data]->seen.measured.data);
   return has_new_harm || !seen.is_complete || (has_ordered_tokens_ && !seen.has_ordered_tokens) ||
-         std::ranges::any_of(seen.bugs, is_new) || seen.blocked > rounded_blocked_time() - error;
+         std::ranges::any_of(seen.bugs, is_new) || seen.blocked > least_new_block() - error;
 }
 
 Data FormRecord::data() const {
@@ -113,6 +115,15 @@ Data FormRecord::data() const {
 bool FormRecord::is_completed(const Observation& seen, Duration size) const {
   const auto is_whole = [size](const CriticalSection& one) { return one.end - one.begin >= size; };
   return seen.is_complete && (!row_.sizes_job() || std::ranges::any_of(seen.holds_of_a, is_whole));
+}
+
+// Returns the blocked time that a run must exceed to change the cell. A random caller may just have
+// missed a poll or two. That is within the cell's resolution, and matters only to a requirement.
+Duration FormRecord::least_new_block() const {
+  const model::Scenario& file = stage_.subject.scenario;
+  const bool is_exact = !figures_.planned || file.max_blocked || !file.max_blocked_in_rows.empty();
+  const Duration shown = rounded_blocked_time();
+  return is_exact || shown >= kUntilRepaired ? shown : shown + 2 * file.lock.options.retry;
 }
 
 // Rounds up to 0.1 s, or to 10 ms for a lock whose TTL is below a second.

@@ -22,7 +22,11 @@ class FormRecord {
   void add_whole_job(const WitnessPtr& run, Duration length);
   // Needs an earlier run with harm.
   void lower_tolerance(Duration size);
-  RowMeasurement finish(const FaultForm& form) &&;
+  // Marks all later runs as random. Such a run counts only if it makes a cell worse.
+  void end_plan() {
+    figures_.planned = {figures_.has_one_holder, figures_.tolerance, rounded_blocked_time()};
+  }
+  RowMeasurement finish(const FaultForm& form, std::set<int> corrections) &&;
 
   // Returns true if an exact run with this result could change a cell. Its blocked time may be
   // longer by `error`.
@@ -42,6 +46,7 @@ class FormRecord {
   bool lacks_damage() const { return data() == Data::fenced || data() == Data::at_risk; }
 
  private:
+  Duration least_new_block() const;
   bool is_completed(const Observation& seen, Duration size) const;
 
   const Stage& stage_;

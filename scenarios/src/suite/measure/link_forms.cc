@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "scenarios/src/suite/measure/form_parts.h"
-#include "scenarios/src/suite/measure/slow_tcp.h"
 
 namespace holdfast::suite {
 namespace {
@@ -12,120 +11,6 @@ using model::Direction;
 using model::Partition;
 using model::PartitionMode;
 using plan::Hosts;
-using Sizes = std::vector<Duration>;
-
-// Returns the largest size that stays below `limit` in spite of jitter.
-Duration just_below(const Stage& stage, Duration limit) {
-  return rounded_down(limit - 2 * stage.lead);
-}
-
-bool has_late_reply(const Experiment& experiment) {
-  return experiment.variant->delays_replies && experiment.onset.phase != kBeforeRelease;
-}
-
-// A lock notices a grant that comes after its lease, but not one that comes just before. It may
-// keep a few percent of its TTL for clock drift.
-void add_late_grant(const FormMeter& meter, const Experiment& experiment, Sizes& sizes) {
-  const Stage& stage = meter.stage();
-  const Duration lease = stage.parts.ttl - std::min(meter.job() / 2, stage.parts.ttl / 20);
-  if (has_late_reply(experiment) || experiment.onset.phase == kInAcquire) {
-    sizes.push_back(just_below(stage, lease));
-  }
-  // The lease may have to cover two round trips, and TCP can double an outage.
-  if (has_late_reply(experiment) && !stage.timeout) sizes.push_back(just_below(stage, lease / 2));
-}
-
-// Likewise, a reply that comes just before the client's timeout uses up the lease unnoticed.
-void add_reply_within_timeout(const FormMeter& meter, const Experiment& experiment, Sizes& sizes) {
-  const Stage& stage = meter.stage();
-  if (!has_late_reply(experiment) || !stage.timeout) return;
-  sizes.insert(sizes.end(),
-               {just_below(stage, *stage.timeout), just_below(stage, *stage.timeout / 2)});
-}
-constexpr Attack kReplyWithinTimeout{.name = "reply within the timeout",
-                                     .overlap_sizes = add_reply_within_timeout};
-
-// A reply that just misses the timeout makes the client clean up, and then arrives during its next
-// attempt. With a longer delay, that attempt would fail too.
-void add_reply_after_timeout(const FormMeter& meter, const Experiment&, Sizes& sizes) {
-  sizes.push_back(rounded_down(meter.stage().timeout.value() * 3 / 2));
-}
-constexpr Attack kReplyAfterTimeout{.name = "reply just after the timeout",
-                                    .overlap_sizes = add_reply_after_timeout};
-
-// A holder that stops on a loss never sends its write. With a shorter job, it sends that just
-// before the loss, and then cannot call it back.
-WitnessPtr try_last_moment_write(FormMeter& meter, Experiment experiment,
-                                 const Observation& alone) {
-  if (experiment.heals || experiment.onset.job || alone.holds_of_a.empty()) return nullptr;
-  const CriticalSection& hold = alone.holds_of_a.back();
-  const Duration shorter = std::chrono::floor<Ms>(hold.end - hold.work_begin) - meter.stage().lead;
-  if (hold.has_written || shorter <= Duration() || shorter >= experiment.job) return nullptr;
-  experiment.onset.job = experiment.job = shorter;
-  return meter.contest(experiment);
-}
-constexpr Attack kLastMomentWrite{.name = "write at the last moment",
-                                  .if_harmless = try_last_moment_write};
-
-// A lock that has lost its lease may remove its key while the holder still waits for the reply to
-// its last write. Whether that request gets through depends on the random times of its retries.
-void try_clean_up_during_write(FormMeter& meter, Experiment experiment) {
-  // These find a result that the retries have in one run of ten, 19 times out of 20.
-  constexpr std::uint64_t kSeedsOfRetries = 30;
-  const Stage& stage = meter.stage();
-  if (!experiment.variant->delays_replies || !stage.timeout || !stage.parts.has_watchdog) return;
-  for (; experiment.seed <= kSeedsOfRetries; ++experiment.seed) {
-    experiment.size = meter.record().tolerance();
-    if (experiment.size == Duration()) return;
-    if (!meter.run(experiment)->seen.rivals_at_losses.empty()) {
-      meter.try_size(experiment, experiment.size);
-    }
-  }
-}
-constexpr Attack kCleanUpDuringWrite{.name = "clean-up during the write",
-                                     .phases = kGranted,
-                                     .after_overlap = try_clean_up_during_write};
-
-// A holder that waits for the reply to its write must go on renewing, however short its job.
-std::uint64_t seeds_of_lost_retries(const FormMeter& meter, const Experiment& experiment) {
-  return experiment.variant->drops_packets && meter.stage().timeout ? kSeedsOfSlowTcp : 1;
-}
-constexpr Attack kLostRetries{.name = "lost retries of a renewal",
-                              .phases = kBeforeRenewal | kWriteAtRenewal | kBeforeWrite,
-                              .seeds = seeds_of_lost_retries};
-
-// The order in which late replies arrive can decide how many round trips an acquire needs.
-void try_racing_replies(FormMeter& meter, Experiment experiment) {
-  if (experiment.variant->delays_replies && meter.stage().timeout) {
-    meter.confirm_tolerance(std::move(experiment));
-  }
-}
-constexpr Attack kRacingReplies{
-    .name = "racing replies", .phases = kBeforeAcquire, .after_overlap = try_racing_replies};
-
-// A client's timeout and its retries race with those of TCP, so the slowest TCP is not always the
-// worst.
-void try_ordinary_tcp(FormMeter& meter, Experiment experiment) {
-  if (experiment.variant->drops_packets && meter.stage().timeout) {
-    meter.confirm_tolerance(std::move(experiment));
-  }
-}
-constexpr Attack kOrdinaryTcp{
-    .name = "ordinary TCP",
-    .phases = kInAcquire | kBeforeRenewal | kWriteAtRenewal | kBeforeWrite,
-    .after_overlap = try_ordinary_tcp};
-
-// A client may try a release several times before it leaves its key behind.
-void add_doubled_outages(const FormMeter& meter, const Experiment&, Sizes& sizes) {
-  const Stage& stage = meter.stage();
-  while (sizes.size() > 1 && 2 * sizes.back() < stage.parts.ttl) sizes.push_back(2 * sizes.back());
-}
-constexpr Attack kOutlastedRetries{.name = "outlasted retries",
-                                   .recovery_sizes = add_doubled_outages};
-
-const Attacks kOnLostLinks{&kLateGrant, &kReplyWithinTimeout, &kLostRetries, &kOrdinaryTcp,
-                           &kOutlastedRetries};
-
 // Returns the hosts to which a client may talk about the lock.
 Hosts redis_hosts(const Stage& stage) {
   const model::Scenario& scenario = stage.subject.scenario;
@@ -199,8 +84,6 @@ Variants lost_links(const Stage& stage) {
 
 }  // namespace
 
-const Attack kLateGrant{.name = "late grant", .overlap_sizes = add_late_grant};
-
 Forms network_delays(const Stage& stage) {
   const auto delay = [&stage](Direction direction, const Hosts& hosts) {
     return [&stage, direction, hosts](const Placement& at) {
@@ -229,7 +112,8 @@ Forms network_delays(const Stage& stage) {
                      .faults = delay(Direction::to_server, masters),
                      .delays_replies = true}};
 
-  // A delay can end after it has hit an attempt and its clean-up, but not the next attempt.
+  // A delay can end after it has hit an attempt and its clean-up, but not the next attempt. A
+  // reply that just misses the timeout then arrives during that one.
   if (stage.timeout) {
     to_redis.push_back({.target = Target::holder,
                         .for_overlap = kInAcquire,
@@ -239,10 +123,10 @@ Forms network_delays(const Stage& stage) {
                               for (auto& one : faults) one.duration = *stage.timeout + stage.lead;
                               return faults;
                             },
-                        .attacks = {&kReplyAfterTimeout}});
+                        .critical_size = rounded_down(*stage.timeout * 3 / 2)});
   }
   Forms forms{{"slow link to Redis", to_redis}};
-  if (stage.parts.resource == nullptr) return with({&kLateGrant, &kReplyWithinTimeout}, forms);
+  if (stage.parts.resource == nullptr) return forms;
 
   Hosts all = redis_hosts(stage);
   all.push_back(stage.subject.scenario.guarded_server.name);
@@ -260,10 +144,8 @@ Forms network_delays(const Stage& stage) {
                   {.target = Target::holder,
                    .for_overlap = kBeforeRenewal,
                    .faults = delay(Direction::both, all)}};
-  forms.push_back(
-      with({&kLastMomentWrite, &kRacingReplies, &kCleanUpDuringWrite}, {{"all links slow", to_all}})
-          .front());
-  return with({&kLateGrant, &kReplyWithinTimeout}, forms);
+  forms.push_back({"all links slow", to_all});
+  return forms;
 }
 
 Forms partitions(const Stage& stage) {
@@ -307,12 +189,12 @@ Forms partitions(const Stage& stage) {
                      .for_overlap = kBeforeRenewal,
                      .faults = one_way(Direction::to_server),
                      .drops_packets = true}};
-  return with(kOnLostLinks, with({&kLastMomentWrite}, {{"", variants}}));
+  return {{"", variants}};
 }
 
 Forms outages(const Stage& stage) {
   const FaultVariant rejected{.target = Target::holder,
-                              .for_overlap = kWhileHolding,
+                              .for_overlap = kBeforeAcquire | kWhileHolding,
                               .for_recovery = kBeforeRelease,
                               .faults = on_links(stage, plan::rejected_writes())};
   const FaultVariant hang{.for_overlap = before_return(stage),
@@ -322,11 +204,10 @@ Forms outages(const Stage& stage) {
                                 return stage.parts.on_masters(model::Pause{}, "", at.onset.when,
                                                               at.size);
                               },
-                          .stops_masters = true,
-                          .attacks = {&kSlowConfirmation}};
-  return with(kOnLostLinks, {{"Redis unreachable", lost_links(stage)},
-                             {"writes rejected", {rejected}},
-                             {"Redis hangs", in_both_orders(stage, hang)}});
+                          .stops_masters = true};
+  return {{"Redis unreachable", lost_links(stage)},
+          {"writes rejected", {rejected}},
+          {"Redis hangs", in_both_orders(stage, hang)}};
 }
 
 Forms dropped_replies(const Stage& stage) {

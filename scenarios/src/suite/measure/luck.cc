@@ -1,8 +1,29 @@
 #include "scenarios/src/suite/measure/luck.h"
 
 #include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "sim/core/retransmission.h"
 
 namespace holdfast::suite {
+
+std::uint64_t seed_with_slow_tcp(Duration outage) {
+  const auto lateness = [outage](std::uint64_t seed) {
+    const sim::TcpTimers timers = sim::tcp_timers_of(seed);
+    return std::pair(-timers.handshake.repeats, timers.data.first_attempt_after(outage));
+  };
+
+  // A quarter of the seeds have both a random timeout and the slower handshake, so 2,000 come
+  // within 0.2 % of the worst.
+  std::uint64_t slowest = 1;
+  auto latest = lateness(slowest);
+  for (std::uint64_t seed = 2; seed <= 2'000; ++seed) {
+    const auto late = lateness(seed);
+    if (late > latest) std::tie(slowest, latest) = std::tuple(seed, late);
+  }
+  return slowest;
+}
 
 bool ends_near_promotion(const Observation& alone) {
   // The length of an election varies by about a second: the interval of Sentinel's pings, and twice

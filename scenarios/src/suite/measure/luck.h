@@ -14,6 +14,10 @@ inline constexpr std::uint64_t kSeedsOfRace = 8;
 // one election in ten has, 19 times out of 20.
 inline constexpr std::uint64_t kSeedsOfElection = 3, kSeedsOfCloseElection = 30;
 
+// After lost packets, a fault lasts until TCP retransmits. Returns the seed with which that is
+// latest after an outage of this length.
+std::uint64_t seed_with_slow_tcp(Duration outage);
+
 // Returns true if A's hold has ended so close to the promotion that another election could come
 // before that.
 bool ends_near_promotion(const Observation& alone);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
 #include <tuple>
 
 #include "reports/check/thresholds.h"
@@ -10,6 +11,9 @@
 
 namespace holdfast::suite {
 namespace {
+
+// A trial of the search costs about as much as this many runs of the table.
+constexpr int kRunsPerTrial = 4;
 
 // Returns true if `first` is the better example of a row's harm in this column.
 bool is_worse(Column column, const RowMeasurement& first, const RowMeasurement& second) {
@@ -54,8 +58,9 @@ RowMeasurement row_of(Row row, const std::vector<RowMeasurement>& forms, Duratio
   return all;
 }
 
-// Returns a guess of the form's cost, counted in trials of the search. It decides only the order of
-// the work, its division among shards, and the estimate of the time. A size needs a bisection and
+// Returns a guess of the form's cost, counted in trials of the search. It decides the order of the
+// work, its division among shards, the estimate of the time, and the form's share of the random
+// pass. A size needs a bisection and
 // an election several seeds, each of which about tripled the runs of the tables that were counted.
 double effort_of(const FaultForm& form, const RowInfo& row, const Stage& stage) {
   double effort = 0;
@@ -68,11 +73,36 @@ double effort_of(const FaultForm& form, const RowInfo& row, const Stage& stage) 
   return effort;
 }
 
+// Returns the row's part of the random pass, in the unit of FormMeter::work(). It does not depend
+// on which other rows are measured.
+double random_work_of(Row id, const std::set<Row>& required) {
+  constexpr double kWorkOfTable = 20e6;
+  // Most harms that need luck come from an election, or from the end of a fault or a delay.
+  const auto weight = [](const RowInfo& row) {
+    const bool needs_luck =
+        row.size_is_length || row.needs_promotion || row.id == Row::network_delay;
+    return needs_luck ? 4 : row.has_size && row.has_fault ? 2 : 1;
+  };
+  double of_its_kind = 0;
+  for (const RowInfo& row : kRows) {
+    if (required.contains(row.id) == required.contains(id)) of_its_kind += weight(row);
+  }
+  const double part = required.empty() ? 1 : (required.contains(id) ? 2 : 1) / 3.0;
+  return kWorkOfTable * part * weight(info(id)) / of_its_kind;
+}
+
+RowMeasurement measure_form(FormMeter&& meter, const RowPlan::Form& form) {
+  meter.run_plan(form.faults);
+  std::set<int> corrections = attack_at_random(meter, form.pass);
+  return std::move(meter).finish(form.faults, std::move(corrections));
+}
+
 }  // namespace
 
 RowPlan Meter::plan(Row row, std::optional<Duration> required,
                     const plan::FaultFilter& filter) const {
   RowPlan made{row, required};
+  double weight_of_row = 0;
   for (FaultForm& form : forms_of(row, stage_)) {
     const std::size_t removed = std::erase_if(form.variants, [&](const FaultVariant& variant) {
       const Duration size = variant.ignores_size ? Duration() : Ms(1);
@@ -82,6 +112,17 @@ RowPlan Meter::plan(Row row, std::optional<Duration> required,
     made.is_filtered |= removed > 0;
     const double effort = effort_of(form, info(row), stage_);
     if (!form.variants.empty()) made.forms.push_back({std::move(form), removed > 0, effort});
+    weight_of_row += std::sqrt(effort);
+  }
+
+  const double work = random_work_of(row, pass_.required_rows) * (pass_.is_recording ? 2 : 1);
+  for (RowPlan::Form& form : made.forms) {
+    // The root leaves a simple form more than a few runs.
+    form.pass.work = static_cast<std::int64_t>(work * std::sqrt(form.effort) / weight_of_row);
+    form.effort += static_cast<double>(form.pass.work) / kRunsPerTrial /
+                   static_cast<double>(stage_.work_of_run);
+    const auto known = pass_.known.find({row, form.faults.name});
+    if (known != pass_.known.end()) form.pass.known = known->second;
   }
   return made;
 }
@@ -95,7 +136,7 @@ RowMeasurement Meter::measure(const RowPlan& plan, std::size_t form) const {
   if (plain.figures && !plain.figures->has_one_holder && info(plan.row).has_fault) {
     meter.start_with_harm(plain.witnesses[Column::data]);
   }
-  return std::move(meter).measure(plan.forms.at(form).faults);
+  return measure_form(std::move(meter), plan.forms.at(form));
 }
 
 std::optional<RowMeasurement> Meter::restore(const RowPlan& plan, std::size_t form,
@@ -117,8 +158,8 @@ MeasuredForms Meter::combine(const RowPlan& plan, std::vector<RowMeasurement> fo
 
 RowMeasurement Meter::without_fault() const {
   return without_fault_.get(Row::no_fault, [this] {
-    return FormMeter(stage_, job_, Row::no_fault, {})
-        .measure(forms_of(Row::no_fault, stage_).front());
+    return measure_form(FormMeter(stage_, job_, Row::no_fault, {}),
+                        plan(Row::no_fault, {}, {}).forms.front());
   });
 }
 

@@ -8,13 +8,18 @@
 // - To find the blocked time, A does a short job, which leaves the most of its TTL, and a rival
 //   waits.
 //
-// A row may add attacks of its own; see attack.h.
+// A few runs aim at particular harms (aimed_runs.cc), and random ones follow (random_pass.h).
 #pragma once
 
+#include <map>
 #include <optional>
+#include <set>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "scenarios/src/plan/fault_filter.h"
+#include "scenarios/src/suite/measure/random_pass.h"
 #include "scenarios/src/suite/measure/saved_form.h"
 #include "scenarios/src/util/memo.h"
 
@@ -31,6 +36,7 @@ struct RowPlan {
     FaultForm faults;
     bool is_filtered = false;  // The filter has removed some of its variants.
     double effort = 0;         // A guess of its cost, counted in trials of the search.
+    RandomPass pass = {};
   };
   Row row;
   std::optional<Duration> required;  // A size that must be tried exactly.
@@ -39,11 +45,21 @@ struct RowPlan {
   bool is_filtered = false;
 };
 
+// What the random pass takes from a test.
+struct PassOptions {
+  std::set<Row> required_rows = {};  // They get most of the work.
+  // A test that records a baseline does twice the work. A later one then seldom meets an incident
+  // that is new, even if its runs have become cheaper.
+  bool is_recording = false;
+  std::map<std::pair<Row, std::string>, std::set<int>> known = {};  // By row and form.
+};
+
 // Measures the rows of one lock. Thread-safe. All functions throw like SimRun::run().
 class Meter {
  public:
   // `subject` must outlive the meter.
-  Meter(const plan::Subject& subject, Duration job) : stage_(subject), job_(job) {}
+  Meter(const plan::Subject& subject, Duration job, PassOptions pass)
+      : stage_(subject), job_(job), pass_(std::move(pass)) {}
 
   // The plan refers to the meter.
   RowPlan plan(Row row, std::optional<Duration> required, const plan::FaultFilter& filter) const;
@@ -62,6 +78,7 @@ class Meter {
 
   const Stage stage_;
   const Duration job_;
+  const PassOptions pass_;
   mutable util::Memo<Row, RowMeasurement> without_fault_;  // Every form needs it.
 };
 

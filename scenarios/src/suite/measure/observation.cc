@@ -225,6 +225,7 @@ Observation observe(const Stage& stage, const model::Scenario& scenario, std::ui
       .measured = result.measured,
       .blocked = Duration(result.measured.blocked),
       .bugs = engine::classify(scenario, record.history, result),
+      .events = static_cast<std::int64_t>(record.history.kernel_events),
       .is_complete = !record.out_of_budget,
       .is_exact = run.is_exact(),
       .had_effect = scenario.faults.empty() || has(Kind::fault_verified),

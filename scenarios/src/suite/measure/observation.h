@@ -25,6 +25,7 @@ struct Observation {
   check::Measurement measured = {};
   Duration blocked{};  // That of `measured`, unless longer runs of the meter have corrected it.
   std::vector<check::Finding> bugs = {};
+  std::int64_t events = 0;   // Of the simulator's kernel.
   bool is_complete = false;  // False if the run exceeded the event budget, as in a busy loop.
   bool is_exact = true;      // See SimRun::is_exact().
   bool had_effect = false;   // The run has no fault, or a fault took effect.

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "scenarios/src/suite/measure/observation.h"
@@ -29,10 +30,11 @@ struct RowMeasurement {
   ByColumn<WitnessPtr> witnesses = {};
   WitnessPtr unfinished_job = nullptr;          // A run without a fault whose job did not finish.
   std::map<std::string, WitnessPtr> bugs = {};  // By Finding::key().
-  bool has_cut_job = false;                     // The job alone was too long to simulate.
-  bool is_filtered = false;                     // The filter has removed some of its runs.
-  bool has_cut_runs = false;                    // Some runs were too long to simulate.
-  bool has_promotion = false;                   // Some run has promoted a replica.
+  std::set<int> corrections = {};  // In a form: the random incidents that corrected its cells.
+  bool has_cut_job = false;        // The job alone was too long to simulate.
+  bool is_filtered = false;        // The filter has removed some of its runs.
+  bool has_cut_runs = false;       // Some runs were too long to simulate.
+  bool has_promotion = false;      // Some run has promoted a replica.
   // The name of the form behind each figure. In a row, it is empty if the figure shows no harm.
   ByColumn<std::string> form = {};
 };

@@ -8,8 +8,8 @@
 //    server_forms.cc is a short example. In requirements.cc, say what a lock file needs for it, and
 //    in circumstances_of() which gaps of the model touch it.
 // 3. In tests/program/suite, test one lock that survives it and one that does not. If the meter
-//    misses a harm, first look for an instant that a run could reveal (observation.h), and only
-//    then add an attack (attack.h).
+//    misses a harm, first look for an instant that a run could reveal (observation.h), and
+//    then for an incident that random_pass.cc does not draw.
 // 4. Teach tests/audits/table to attack it, and describe it in table.md.
 #pragma once
 
@@ -179,6 +179,13 @@ struct Figures {
   // Larger sizes than `tolerance` were tried, but no run completed one. Only with `has_one_holder`.
   bool is_bounded = false;
   int servers = 0;  // For RowInfo::counts_servers: the most failed servers with one holder.
+
+  // What a form had before its random pass. A baseline does not store that.
+  struct Planned {
+    bool has_one_holder = true;
+    Duration tolerance{}, blocked{};
+  };
+  std::optional<Planned> planned = {};
 
   // Returns the size up to which the cell promises one holder, or kForEver if it says "yes".
   Duration limit() const { return has_one_holder && !is_bounded ? kForEver : tolerance; }

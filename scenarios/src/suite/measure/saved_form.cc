@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "scenarios/src/suite/measure/random_pass.h"
+
 namespace holdfast::suite {
 namespace {
 
@@ -46,6 +48,7 @@ bool is_shown(const Figures& figures, const ByColumn<WitnessPtr>& witnesses, con
 SavedForm save_form(const RowMeasurement& measured, Duration job) {
   SavedForm saved{.job = job,
                   .figures = measured.figures,
+                  .corrections = measured.corrections,
                   .has_cut_job = measured.has_cut_job,
                   .has_cut_runs = measured.has_cut_runs,
                   .has_promotion = measured.has_promotion};
@@ -70,9 +73,11 @@ std::optional<RowMeasurement> restore_form(const SavedForm& saved, const Stage& 
 
   RowMeasurement measured{.figures = saved.figures,
                           .largest = record.largest(),
+                          .corrections = saved.corrections,
                           .has_cut_job = saved.has_cut_job,
                           .has_cut_runs = saved.has_cut_runs,
                           .has_promotion = saved.has_promotion};
+  std::erase_if(measured.corrections, [](int one) { return one < 1 || one > kLastIncident; });
   measured.form.values.fill(form.name);
   if (saved.unfinished_job) measured.unfinished_job = repeat(*saved.unfinished_job);
   for (const auto& [key, run] : saved.bugs) measured.bugs.emplace(key, repeat(run));

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,7 @@ struct SavedForm {
   std::vector<SavedRun> witnesses = {};  // One for each column, if there are figures.
   std::optional<SavedRun> unfinished_job = {};
   std::map<std::string, SavedRun> bugs = {};
+  std::set<int> corrections = {};
   bool has_cut_job = false, has_cut_runs = false, has_promotion = false;
 };
 using SavedForms = std::map<std::string, SavedForm>;  // By their row and their place in it.
