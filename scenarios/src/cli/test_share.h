@@ -29,7 +29,7 @@ HOLDFAST_SHARD_MEMBERS(SearchResult, totals, unfinished, faults, checked, exampl
 }  // namespace holdfast::search
 
 namespace holdfast::suite {
-HOLDFAST_SHARD_MEMBERS(Figures::Planned, has_one_holder, tolerance, blocked)
+HOLDFAST_SHARD_MEMBERS(PlannedFigures, has_one_holder, tolerance, blocked)
 HOLDFAST_SHARD_MEMBERS(Figures, has_one_holder, tolerance, data, blocked, is_bounded, servers,
                        planned)
 HOLDFAST_SHARD_MEMBERS(SavedRun, trial, seed, blocked)

@@ -238,7 +238,7 @@ ByColumn<Change> changes_between(const Figures& before, const Figures& now, Dura
 // what the whole `row` promised before: one holder, half of its tolerance, or protected data.
 Figures without_luck(Figures now, const Figures& before, const Figures& row) {
   if (!now.planned) return now;
-  const Figures::Planned planned = *now.planned;
+  const PlannedFigures planned = *now.planned;
   const Duration blocked = std::max(planned.blocked, std::min(now.blocked, before.blocked));
   const bool breaks_promise =
       row.has_one_holder || now.tolerance < row.tolerance / 2 || protects_less(now, row);

@@ -166,6 +166,12 @@ inline constexpr Duration kForEver(check::kForEver);
 // The lock stayed blocked, but recovered once the servers had restarted and the network had healed.
 inline constexpr Duration kUntilRepaired = kForEver - Duration(1);
 
+// What a form had before its random pass. The members are those of Figures.
+struct PlannedFigures {
+  bool has_one_holder = true;
+  Duration tolerance{}, blocked{};
+};
+
 // The cells of a row, or of one of its forms.
 struct Figures {
   // No run had two holders or, for a semaphore, more holders than permits.
@@ -180,12 +186,7 @@ struct Figures {
   bool is_bounded = false;
   int servers = 0;  // For RowInfo::counts_servers: the most failed servers with one holder.
 
-  // What a form had before its random pass. A baseline does not store that.
-  struct Planned {
-    bool has_one_holder = true;
-    Duration tolerance{}, blocked{};
-  };
-  std::optional<Planned> planned = {};
+  std::optional<PlannedFigures> planned = {};  // A baseline does not store them.
 
   // Returns the size up to which the cell promises one holder, or kForEver if it says "yes".
   Duration limit() const { return has_one_holder && !is_bounded ? kForEver : tolerance; }
