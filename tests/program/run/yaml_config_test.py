@@ -170,6 +170,14 @@ def test_mounted_file_is_read_and_flags_replace_its_directives(mount, top):
     assert has(EVICTS | {"appendonly": "yes"}, lock_file("deploy/compose.yaml#redis"))
 
 
+def test_volume_hides_a_config_at_the_same_place():
+    write("a.conf", "appendonly yes")
+    write("b.conf", "maxmemory-policy allkeys-lru")
+    compose("command: /r.conf\nconfigs: [{source: r, target: /r.conf}]\nvolumes: [./b.conf:/r.conf]",
+            "configs: {r: {file: ./a.conf}}")
+    assert has(EVICTS | {"appendonly": "no"})
+
+
 def test_mounted_file_that_the_command_does_not_name_has_no_effect():
     write("redis.conf", "maxmemory-policy allkeys-lru")
     compose("volumes: [./redis.conf:/usr/local/etc/redis/redis.conf]")

@@ -221,15 +221,18 @@ Mount ComposeService::config(const Value& item, const std::string& section) {
 }
 
 std::vector<Mount> ComposeService::mounts() {
+  // A later mount hides an earlier one. Compose prefers a volume to a config at the same place.
   std::vector<Mount> all;
+  for (const Layer& layer : layers_) {
+    for (const std::string section : {"configs", "secrets"}) {
+      for (const Value& item : items(layer, section)) all.push_back(config(item, section));
+    }
+  }
   for (const Layer& layer : layers_) {
     for (const Value& item : items(layer, "volumes")) all.push_back(volume(item, layer));
     for (const Value& item : items(layer, "tmpfs")) {
       const std::string line = text(&item);
       all.push_back({.target = line.substr(0, line.find(':')), .is_temporary = true});
-    }
-    for (const std::string section : {"configs", "secrets"}) {
-      for (const Value& item : items(layer, section)) all.push_back(config(item, section));
     }
   }
   for (Mount& one : all) one.target = (one.target / "").lexically_normal().parent_path();
