@@ -24,7 +24,7 @@ std::vector<std::string> holder_names(const model::Scenario& scenario) {
   return names;
 }
 
-std::string rival_name(std::size_t index) { return {"BCD"[index]}; }
+std::string rival_name(std::size_t index) { return {static_cast<char>('B' + index)}; }
 
 // Returns the trigger with the failpoint of another client.
 model::Trigger for_client(model::Trigger when, const std::string& client) {
@@ -117,26 +117,6 @@ std::vector<Step> rival_steps(const Stage& stage, const Experiment& experiment,
   steps.insert(steps.begin(),
                {.kind = Step::Kind::sleep, .duration = first_sleep(experiment, rival)});
   return steps;
-}
-
-// Returns true if a server's fault may cost a semaphore only some of its permits. One rival would
-// take another permit, and so never wait for those.
-bool needs_full_demand(const Stage& stage, const Experiment& experiment) {
-  const FaultVariant& variant = *experiment.variant;
-  return stage.subject.scenario.lock.permits > 1 && experiment.heals &&
-         !experiment.rivals.empty() && variant.target == FaultVariant::Target::servers &&
-         experiment.size == Duration() && variant.promotes_after == Duration() &&
-         experiment.patience == Duration();
-}
-
-// Returns the steps of a rival that does the user's job again and again, for over a TTL.
-std::vector<Step> busy_rival_steps(const Stage& stage, const Experiment& experiment) {
-  constexpr std::int64_t kMostJobs = 100;  // This bounds the cost of a very short job.
-  const Duration ttl = stage.parts.ttl;
-  Rival rival = experiment.rivals.front();
-  rival.job = std::min(stage.subject.scenario.work.value_or(ttl), ttl / 2);
-  rival.jobs = static_cast<int>(std::min(1 + ttl / *rival.job, kMostJobs));
-  return rival_steps(stage, experiment, rival);
 }
 
 // Returns how long A waits for a reply that never comes, if it gives up within a TTL.
@@ -241,10 +221,6 @@ std::optional<model::Scenario> Stage::scenario_of(const Experiment& experiment) 
   }
   for (std::size_t i = 0; i < experiment.rivals.size(); ++i) {
     add(rival_name(i), rival_steps(*this, experiment, experiment.rivals[i]));
-  }
-  for (int permit = 1;
-       needs_full_demand(*this, experiment) && permit <= subject.scenario.lock.permits; ++permit) {
-    add("N" + std::to_string(permit), busy_rival_steps(*this, experiment));
   }
 
   // A lock may leave the key of each earlier job to expire.

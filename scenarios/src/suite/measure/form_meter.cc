@@ -178,7 +178,7 @@ WitnessPtr FormMeter::contest(const Experiment& experiment, const WitnessPtr& fi
   const bool is_largest = experiment.size == record_.largest() || experiment.variant->ignores_size;
   if (seen.has_harm() && is_largest) aim_at_data(experiment, seen);
   if (seen.has_harm()) return first;
-  if (experiment.rivals.size() == 2) return nullptr;
+  if (experiment.rivals.size() >= 2) return nullptr;
 
   // A rival that got the lock can lose its key too, to a late command of A.
   std::vector<Rival> rivals = seen.rivals_at_losses;

@@ -137,7 +137,8 @@ std::optional<Experiment> draw_recovery(Draw& draw, const FormMeter& meter) {
   vary(draw, experiment, planned);
   experiment.size = within(draw_size(draw, stage, limit), meter, experiment, limit);
 
-  for (int count = draw.few(2); count > 0; --count) {
+  // A semaphore may have lost only some of its permits, which shows only if all are in demand.
+  for (int count = draw.few(2) + stage.subject.scenario.lock.permits - 1; count > 0; --count) {
     Rival& rival = add_rival(draw, stage, experiment, longest);
     rival.jobs =
         static_cast<int>(draw.between(1, std::min<std::int64_t>(longest / *rival.job + 1, 20)));
