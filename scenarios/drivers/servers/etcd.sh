@@ -1,7 +1,10 @@
 # One member of an etcd cluster. scripted_backend.h has the actions and variables.
 set -euo pipefail
 unset "${!ETCD@}"
-url=http://127.0.0.1
+
+# Unix sockets keep other users out. etcd makes "localhost:PORT" a file in the working directory.
+cd "$(dirname "$SERVER_DATA")"
+url=unix://localhost
 
 case $1 in
   version)
@@ -14,6 +17,7 @@ case $1 in
       members+=,m$((++id))=$url:${ports%:*}
       [ "$id" != "$SERVER_ID" ] || peer=$url:${ports%:*}
     done
+    rm -f "${peer#unix://}" "localhost:$SERVER_PORT"  # A crash leaves the sockets behind.
     exec etcd --name "m$SERVER_ID" --data-dir "$SERVER_DATA" --initial-cluster "${members#,}" \
       --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" \
       --listen-client-urls "$url:$SERVER_PORT" --advertise-client-urls "$url:$SERVER_PORT" \

@@ -6,7 +6,7 @@ set -euo pipefail
 holdfast=$(realpath "$1")
 cd "$(dirname "$0")"
 source ../../../scenarios/package/packages.sh
-install_missing procps python3
+install_missing iproute2 procps python3
 ../../../scenarios/drivers/servers/install.sh
 TMPDIR=$(mktemp -d)
 export TMPDIR
@@ -55,6 +55,13 @@ for arguments in election.json "election.json --set backend=zookeeper" sync-stan
   disown
   eventually clients_started $!
   processes=$(descendants $!)
+  if [[ $arguments == election.json ]]; then
+    # Any user can reach a TCP port, and etcd would not refuse them.
+    [[ $(ss -Hlxp) == *'"etcd"'* ]] || fail "etcd has no Unix socket"
+    for process in $processes; do
+      [[ $(ss -Hltp) != *'"etcd",pid='$process,* ]] || fail "etcd listens on a TCP port"
+    done
+  fi
   kill -KILL $!
   eventually all_ended $processes
 done

@@ -1,5 +1,6 @@
 #include "scenarios/src/worlds/live/backends/scripted_backend.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <pwd.h>
 #include <signal.h>
@@ -45,6 +46,13 @@ class ScriptedServer final : public ServerProcess {
   ~ScriptedServer() override { end_process_tree(); }
 
   std::uint16_t port() const override { return ports_[0].port(); }
+  // The host shim cannot make etcd refuse other users, because Go bypasses the C library. So etcd
+  // has no port, but a Unix socket in the private folder, whose own path may be too long for one.
+  SocketAddress address() const {
+    if (scenario_.backend != "etcd") return SocketAddress::loopback(port());
+    return SocketAddress::unix_socket(
+        fmt::format("/proc/self/fd/{}/localhost:{}", folder_.number(), port()));
+  }
   std::string peer_ports() const {
     return fmt::format("{}:{}", ports_[1].port(), ports_[2].port());
   }
@@ -104,7 +112,7 @@ class ScriptedServer final : public ServerProcess {
   }
   bool listens() {
     if (const auto how = unexpected_exit()) throw os::ProcessDied(*how);
-    return is_responsive() && !refuses(SocketAddress::loopback(port()));
+    return is_responsive() && !refuses(address());
   }
   // PostgreSQL has a process group for each session. SIGQUIT aborts them all without a checkpoint.
   void end_process_tree() {
@@ -115,6 +123,7 @@ class ScriptedServer final : public ServerProcess {
 
   const model::Scenario& scenario_;
   std::filesystem::path data_;
+  os::Descriptor folder_{open(data_.parent_path().c_str(), O_PATH | O_CLOEXEC)};
   const std::atomic<bool>& interrupted_;
   std::array<ReservedPort, 3> ports_;  // For clients, replication and elections.
   std::vector<std::pair<std::string, std::string>> variables_;
@@ -147,8 +156,7 @@ class ScriptedBackend final : public Backend {
     prepare_host_names(scenario);
     for (const auto& client : scenario.clients) {
       for (const auto& name : reachable_servers(scenario)) {
-        open_client_link(client.name, name, SocketAddress::loopback(servers_.at(name).port()),
-                         Framing::bytes);
+        open_client_link(client.name, name, servers_.at(name).address(), Framing::bytes);
       }
     }
   }

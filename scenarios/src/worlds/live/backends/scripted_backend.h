@@ -7,7 +7,8 @@
 //   promote  Promote a standby, and wait until the promotion is complete.
 //
 // Its settings are environment variables:
-//   SERVER_DATA, SERVER_PORT  The server's data folder, and its port for clients.
+//   SERVER_DATA, SERVER_PORT  The server's data folder, and its port for clients. For etcd, each
+//                             port only names a Unix socket beside that folder.
 //   SERVER_PEERS              Two ports for each member, for replication and elections, as in
 //                             "7001:7002 7003:7004".
 //   SERVER_ID                 The position of this server in SERVER_PEERS, counted from 1.

@@ -313,8 +313,8 @@ bool refuses(const SocketAddress& address, Duration timeout) {
   if (fd < 0) return false;
 
   // The socket does not block, so wait for the outcome of the attempt and read it from SO_ERROR.
-  int error = 0;
-  if (connect(fd, address.get(), address.length) != 0) {
+  int error = connect(fd, address.get(), address.length) == 0 ? 0 : errno;
+  if (error == EINPROGRESS) {
     pollfd outcome{fd, POLLOUT, 0};
     socklen_t length = sizeof error;
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(timeout).count();
@@ -323,7 +323,7 @@ bool refuses(const SocketAddress& address, Duration timeout) {
   }
 
   close(fd);
-  return error == ECONNREFUSED;
+  return error == ECONNREFUSED || error == ENOENT;  // A Unix socket may not exist yet.
 }
 
 struct Proxy::State {

@@ -120,27 +120,38 @@ void ProxyPipe::accept(LinkState& link, uv_stream_t* listener) {
 // Starts connecting to the link's target. Requests wait in their queue until that succeeds. If it
 // fails, the client's connection is reset.
 void ProxyPipe::connect() {
+  if (link_.target.storage.ss_family == AF_UNIX) {
+    // This never waits. libuv lets a TCP handle adopt any stream socket.
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0 || uv_tcp_open(&server_, fd) != 0) return close(true);
+    return connected(::connect(fd, link_.target.get(), link_.target.length));
+  }
+
   auto* const request = new uv_connect_t;
-  const auto connected = [](uv_connect_t* done, int status) {
+  const auto on_connect = [](uv_connect_t* done, int status) {
     const std::unique_ptr<uv_connect_t> freed(done);
     auto& pipe = *static_cast<ProxyPipe*>(done->handle->data);
     if (pipe.closing_) return;
-    if (status < 0) {
-      pipe.link_.on_target_error();
-      return pipe.close(true);
-    }
-
-    uv_tcp_nodelay(&pipe.server_, 1);
-    pipe.note_source_port();
-    pipe.to_server_.ready = true;
-    pipe.start_reading(pipe.to_client_);
-    pipe.pump(pipe.to_server_);
+    if (status == 0) pipe.note_source_port();
+    pipe.connected(status);
   };
-
-  if (uv_tcp_connect(request, &server_, link_.target.get(), connected) != 0) {
+  if (uv_tcp_connect(request, &server_, link_.target.get(), on_connect) != 0) {
     delete request;
     close(true);
   }
+}
+
+// `status` is negative if the attempt has failed.
+void ProxyPipe::connected(int status) {
+  if (status < 0) {
+    link_.on_target_error();
+    return close(true);
+  }
+
+  uv_tcp_nodelay(&server_, 1);
+  to_server_.ready = true;
+  start_reading(to_client_);
+  pump(to_server_);
 }
 
 void ProxyPipe::note_source_port() {

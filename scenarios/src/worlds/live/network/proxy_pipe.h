@@ -92,6 +92,7 @@ class ProxyPipe {
   // Returns false if the connection's handshake is still lost, or waits for a retransmission.
   bool complete_handshake();
   void connect();
+  void connected(int status);
   void note_source_port();
   void start_reading(Stream& stream);
   void received(Stream& stream, std::string_view bytes);

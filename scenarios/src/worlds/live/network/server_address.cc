@@ -2,10 +2,13 @@
 
 #include <fmt/format.h>
 #include <netdb.h>
+#include <sys/un.h>
 
 #include <cctype>
 #include <cstring>
 #include <stdexcept>
+
+#include <holdfast/detail/assert.h>
 
 #include "lockcore/src/io/node_list.h"
 #include "sim/os/environment_failure.h"
@@ -62,6 +65,17 @@ SocketAddress SocketAddress::loopback(std::uint16_t port) {
   address.sin_family = AF_INET;
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   address.sin_port = htons(port);
+  SocketAddress result;
+  std::memcpy(&result.storage, &address, sizeof address);
+  result.length = sizeof address;
+  return result;
+}
+
+SocketAddress SocketAddress::unix_socket(const std::string& path) {
+  sockaddr_un address{};
+  address.sun_family = AF_UNIX;
+  HOLDFAST_CHECK(path.size() < sizeof address.sun_path);
+  path.copy(address.sun_path, path.size());
   SocketAddress result;
   std::memcpy(&result.storage, &address, sizeof address);
   result.length = sizeof address;

@@ -22,7 +22,7 @@ std::variant<std::vector<Endpoint>, std::string> parse_server_addresses(std::str
 // Formats `server` for parse_server_addresses(), including its password.
 std::string to_url(const Endpoint& server);
 
-// An IPv4 or IPv6 address for connect(2).
+// An address for connect(2).
 struct SocketAddress {
   sockaddr_storage storage{};
   socklen_t length = 0;
@@ -31,6 +31,7 @@ struct SocketAddress {
   // Returns the address in a form that can be compared.
   std::string bytes() const { return {reinterpret_cast<const char*>(&storage), length}; }
   static SocketAddress loopback(std::uint16_t port);
+  static SocketAddress unix_socket(const std::string& path);  // `path` must fit in sockaddr_un.
 };
 
 // Returns the port to which the socket `fd` is bound, or nothing if getsockname() fails.
