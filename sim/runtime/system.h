@@ -64,6 +64,9 @@ struct System {
   std::string host_name;
   // Its locks on files exclude only its own processes, as if each machine had its own disk.
   bool has_own_file_locks = false;
+  // The shared files and folders that the program has tried to create exclusively, each with
+  // whether it existed at the first attempt.
+  std::map<std::string, bool> exclusive_paths;
   int sockets_left = 0;  // At 0, a thread waits when it creates an Internet socket.
   pid_t last_id = 0;
   std::uint64_t last_ticket = 0;

@@ -190,11 +190,22 @@ Excuse why_lease_is_over(const Run& run, const Turn& holder, Nanos at) {
   return is_hindered(run, holder, time) ? Excuse::outage : Excuse::long_work;
 }
 
+// Returns true if no server can have granted the acquire, because none wrote a key for the process.
+// A write before the call also counts while it lasts, since a process may pass its lease on.
+bool was_never_granted(const Run& run, const Turn& turn) {
+  const Nanos since = turn.acquire.begin - check::longest_lease(turn.ttl);
+  return !run.writes.empty() && std::ranges::none_of(run.writes, [&](const auto& write) {
+    return write.first == turn.process && since <= write.second && write.second <= turn.acquire.end;
+  });
+}
+
 }  // namespace
 
 Nanos decided_at(const Run& run, const Turn& turn, const Call& call) {
-  const auto delay =
+  auto delay =
       Conditions(run).of(turn).first_lapse(kUnhindered, {call.begin - run.reconnect, call.end});
+  // A fault can delay the reply to a grant, but it is no excuse for making one up.
+  if (delay && &call == &turn.acquire && was_never_granted(run, turn)) delay.reset();
   return std::max(call.begin, delay.value_or(call.end) - run.transit);
 }
 

@@ -157,6 +157,9 @@ struct Run {
   // When each process was talking to the locks' servers, by the beginning. It may be unknown.
   std::optional<std::vector<history::Exchange>> exchanges = {};
   std::vector<LockReply> replies = {};  // By `sent`. Only for simulated drivers, and with faults.
+  // When a server changed a lock's key for a process, and for which. It is empty if that is
+  // unknown.
+  std::vector<std::pair<ActorId, Nanos>> writes = {};
   Nanos end = 0;
 
   Nanos transit = 0;    // From the servers' decision to the return of an undisturbed call.

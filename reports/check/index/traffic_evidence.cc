@@ -68,6 +68,15 @@ void add_lock_replies(const history::History& history, std::size_t lock, contrac
   }
 }
 
+void add_writes(const history::History& history, contract::Run& run) {
+  const bool is_complete = history.messages.size() < history::kMostMessages;
+  if (!is_complete || !history.setup.evidence.server_keys) return;
+  for (const history::Message& command : history.messages) {
+    if (command.changes.empty()) continue;
+    run.writes.emplace_back(history.setup.process_of(command.client), command.ran);
+  }
+}
+
 // Returns when the process had got over a broken connection: it has closed the socket, or the
 // server has answered it again.
 Nanos repaired_at(const std::vector<Exchange>& all, const Exchange& broken) {
@@ -140,13 +149,15 @@ bool has_hidden_aftermath(const history::History& history) {
 void add_traffic_evidence(const history::History& history, contract::Run& run) {
   run.exchanges.reset();
   run.replies.clear();
+  run.writes.clear();
   if (run.faults.empty()) return;
   run.exchanges = exchanges_with_locks(history);
   if (!history.exchanges) return;
 
   // Other runs record their messages only for a report, which must not change the verdict.
-  for (std::size_t lock = 0; !history.setup.drivers.empty() && lock < run.locks.size(); ++lock) {
-    add_lock_replies(history, lock, run);
+  if (!history.setup.drivers.empty()) {
+    for (std::size_t one = 0; one < run.locks.size(); ++one) add_lock_replies(history, one, run);
+    add_writes(history, run);
   }
   std::ranges::stable_sort(run.replies, {}, &contract::LockReply::sent);
 

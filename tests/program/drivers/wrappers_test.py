@@ -73,12 +73,12 @@ def test_wrapper_that_runs_the_job_after_a_long_wait_has_a_bug(gives_up):
 
 
 @pytest.mark.long
-def test_wrapper_that_runs_the_job_after_an_hour_is_reported():
-    assert "granted-without-quorum" in first_bugs(waiting(AFTER_AN_HOUR, True), PAUSES)[0]
+def test_wrapper_that_runs_the_job_after_an_hour_has_a_bug():
+    assert "granted-without-quorum" in first_bugs(waiting(AFTER_AN_HOUR, True), PAUSES)[1]
 
 
-def test_wrapper_that_runs_the_job_after_long_retries_is_reported():
-    assert "granted-without-reply" in first_bugs(waiting(AFTER_ATTEMPTS, True, "attempt(key, token)"), PARTITIONS)[0]
+def test_wrapper_that_runs_the_job_after_long_retries_has_a_bug():
+    assert "granted-without-reply" in first_bugs(waiting(AFTER_ATTEMPTS, True, "attempt(key, token)"), PARTITIONS)[1]
 
 
 @pytest.mark.parametrize("gives_up", [AFTER_ATTEMPTS, pytest.param(AFTER_AN_HOUR, marks=pytest.mark.long)])
@@ -156,6 +156,40 @@ def test_lock_on_a_local_file_excludes_the_callers_of_one_machine(mode, process,
                         "clients": {"A": steps, "B": {"steps": [{"sleep": "100ms"}, *steps], **process}}})
     result = holdfast("run case.json --allow-exec --seeds 1", status=0 if expect == "no violation" else 1)
     assert expect in result.text
+
+
+SOFT_LOCK = """
+acquire, plain_hold = take, hold
+
+@contextlib.contextmanager
+def hold(key):
+    path = os.path.join(os.path.dirname(__file__), "workers.lock")
+    while True:
+        with contextlib.suppress(FileExistsError):
+            {create}
+            break
+        time.sleep(0.1)
+    try:
+        with plain_hold(key) as got:
+            yield got
+    finally:
+        {remove}(path)
+"""
+
+
+@pytest.mark.parametrize("create, remove", [("open(path, 'x').close()", "os.unlink"), ("os.mkdir(path)", "os.rmdir")])
+def test_lock_that_creates_a_shared_file_stops_the_test(create, remove):
+    code = SOFT_LOCK.format(create=create, remove=remove)
+    assert "workers.lock as a lock" in run_test(code, "--row=eviction", status=3, server={}, survives={"eviction": True}).text
+
+
+def test_folder_that_all_clients_create_is_no_lock():
+    code = """
+def acquire(key, token):
+    os.makedirs(os.path.join(os.path.dirname(__file__), "logs"), exist_ok=True)
+    return take(key, token)
+"""
+    run_test(code, "--row=no fault", status=0)
 
 
 def test_slow_poll_is_measured():
