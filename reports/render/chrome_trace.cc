@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "reports/render/formats.h"
+#include "reports/render/masked_json.h"
 #include "reports/render/picture.h"
 
 namespace holdfast::report {
@@ -16,7 +17,7 @@ class ChromeTrace {
   void add(std::size_t lane, Object event) {
     event["pid"] = lane + 1;
     events_ += events_.empty() ? "\n" : ",\n";
-    events_ += event.dump(-1, ' ', false, Object::error_handler_t::replace);
+    events_ += report_text(event);
   }
 
   // Adds a slice to a thread of the given name. Slices of one thread must not overlap.

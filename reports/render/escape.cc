@@ -8,6 +8,8 @@
 #include <cstdint>
 #include <filesystem>
 
+#include "reports/render/secrets.h"
+
 namespace holdfast::report {
 namespace {
 
@@ -58,7 +60,7 @@ std::string escape_markup(std::string_view text) {
   constexpr std::string_view kEntities[] = {"&amp;", "&lt;", "&gt;", "&quot;", "&#39;"};
   std::string out;
   out.reserve(text.size());
-  each(text, [&](std::string_view character, std::uint32_t point) {
+  each(masked(text), [&](std::string_view character, std::uint32_t point) {
     if (const std::size_t i = kSpecial.find(character.front()); i != kSpecial.npos) {
       out += kEntities[i];
     } else {
@@ -71,7 +73,7 @@ std::string escape_markup(std::string_view text) {
 std::string escape_markdown(std::string_view text) {
   constexpr std::string_view kSpecial = "\\`*_[]<>|#~&";
   std::string out;
-  each(text, [&](std::string_view character, std::uint32_t point) {
+  each(masked(text), [&](std::string_view character, std::uint32_t point) {
     if (is_control(point)) {
       out += ' ';
       return;
@@ -85,7 +87,7 @@ std::string escape_markdown(std::string_view text) {
 }
 
 std::string escape_terminal(std::string_view text) {
-  const std::string valid = valid_utf8(text);
+  const std::string valid = valid_utf8(masked(text));
   std::string_view rest = valid;
   char before = ' ';
   std::string out;

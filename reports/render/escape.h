@@ -1,5 +1,5 @@
 // Escapes untrusted text, such as names from scenario files and servers, for each output format.
-// Invalid UTF-8 becomes U+FFFD.
+// Each escape_ function first masks the secrets. Invalid UTF-8 becomes U+FFFD.
 #pragma once
 
 #include <string>

@@ -8,6 +8,7 @@
 #include <ostream>
 
 #include "reports/history/kind_names.h"
+#include "reports/render/masked_json.h"
 
 namespace holdfast::report {
 namespace {
@@ -202,7 +203,7 @@ struct FieldWriter {
 void write_history(std::ostream& out, const History& history) {
   const auto write_line = [&](const auto& value, auto fields) {
     const auto json = FieldWriter{history}.write(value, fields);
-    out << json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) << '\n';
+    out << report_text(json) << '\n';
   };
   write_line(history, kHeaderFields);
   for (const history::Event& event : history.events) write_line(event, kEventFields);

@@ -9,6 +9,7 @@
 #include "reports/history/kind_names.h"
 #include "reports/metrics_timeline.h"
 #include "reports/render/formats.h"
+#include "reports/render/masked_json.h"
 #include "reports/render/outcome.h"
 
 namespace holdfast::report {
@@ -300,7 +301,7 @@ std::string render_json(const Report& report) {
                                {"world", world_name(one.world)},
                                {"reason", one.reason}});
   }
-  return json.dump(1, ' ', false, OrderedJson::error_handler_t::replace) + "\n";
+  return report_text(json, 1) + "\n";
 }
 
 }  // namespace holdfast::report

@@ -11,8 +11,6 @@
 #include <fstream>
 #include <system_error>
 
-#include "reports/render/masked_file.h"
-
 namespace holdfast::report {
 namespace {
 
@@ -62,11 +60,6 @@ std::optional<std::string> create_folder(const fs::path& out, const fs::path& be
 
 std::optional<std::string> write_file(const fs::path& path, std::string_view text,
                                       IfExists if_exists) {
-  return write_unmasked(path, masked_file(path, text), if_exists);
-}
-
-std::optional<std::string> write_unmasked(const fs::path& path, std::string_view text,
-                                          IfExists if_exists) {
   // The file's own name may already be as long as a name can be.
   const fs::path part =
       path.parent_path() / fmt::format(".{:x}.{}.part", hash_value(path), getpid());

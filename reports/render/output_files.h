@@ -21,13 +21,9 @@ std::optional<std::string> create_folder(const std::filesystem::path& out,
 
 enum class IfExists : bool { replace, keep };
 
-// Masks the secrets in `text`, and writes the file atomically, even if another process does so too.
-// Never follows a symbolic link.
+// Writes the file atomically, even if another process does so too. Never follows a symbolic link.
 std::optional<std::string> write_file(const std::filesystem::path& path, std::string_view text,
                                       IfExists if_exists = IfExists::replace);
-// Like write_file(), for a text that is masked already, or has nothing from the user.
-std::optional<std::string> write_unmasked(const std::filesystem::path& path, std::string_view text,
-                                          IfExists if_exists = IfExists::replace);
 
 // The first words of each scenario in a folder NAME.evidence.
 inline constexpr std::string_view kEvidenceMarker = "// From the row ";

@@ -10,14 +10,10 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "reports/render/escape.h"
-
 namespace holdfast::report {
 namespace {
 
 constexpr std::array<std::string_view, 2> kEllipses{"...", "\xE2\x80\xA6"};
-// What a continued line can begin with: an indent, or the mark of a quotation or a comment.
-constexpr std::string_view kMargin = " >|/";
 // The fewest characters of a cut secret that count. Fewer occur by chance.
 constexpr std::size_t kShortestPiece = 4;
 // A cut may also split a character or its escape, and leave this many bytes of it. The piece
@@ -30,7 +26,7 @@ std::string in_json(std::string_view text, bool as_ascii) {
   return quoted.substr(1, quoted.size() - 2);
 }
 
-// Returns the ways in which a program or a report may write one character.
+// Returns the ways in which a program may write one character.
 std::vector<std::string> spellings_of(const std::string& character) {
   if (std::isalnum(static_cast<unsigned char>(character.front())) != 0) return {character};
 
@@ -53,21 +49,9 @@ std::vector<std::string> spellings_of(const std::string& character) {
   if (character == "\"") all.insert("\"\"");
   if (character == " " || character == "\t") all.insert({" ", "  ", "+"});
 
-  // Reports nest their formats, as when a page has the Markdown for a command with JSON.
-  constexpr int kDeepestNesting = 3;
-  for (int depth = 0; depth < kDeepestNesting; ++depth) {
-    for (const std::string& one : std::set(all)) {
-      all.insert({in_json(one, /*as_ascii=*/false), escape_markdown(one), escape_markup(one),
-                  escape_terminal(one)});
-    }
-  }
+  // A log in JSON escapes that again.
+  for (const std::string& one : std::set(all)) all.insert(in_json(one, /*as_ascii=*/false));
   return {all.begin(), all.end()};
-}
-
-// Returns the length of the colour code, or the line break and margin, at the start of `text`.
-std::size_t layout_length(std::string_view text) {
-  if (text.starts_with('\n')) return std::min(text.find_first_not_of(kMargin, 1), text.size());
-  return text.starts_with("\x1b[") ? std::min(text.find('m'), text.size() - 1) + 1 : 0;
 }
 
 // Returns true for the first byte of an escape, or of a character outside ASCII.
@@ -81,27 +65,7 @@ bool is_cut_within(std::string_view text, std::size_t at, std::size_t bytes) {
 
 }  // namespace
 
-// A text without its colours, line breaks and margins.
-struct SecretSearch::Unwrapped {
-  explicit Unwrapped(std::string_view original) {
-    for (std::size_t at = 0; at < original.size();) {
-      const std::size_t skipped = layout_length(original.substr(at));
-      if (skipped == 0) {
-        text += original[at];
-        origins.push_back(at);
-      }
-      at += std::max<std::size_t>(skipped, 1);
-    }
-    origins.push_back(original.size());
-  }
-  bool follows_break(std::size_t at) const { return at > 0 && origins[at] != origins[at - 1] + 1; }
-
-  std::string text;
-  std::vector<std::size_t> origins;  // The position that each byte had.
-};
-
 SecretSearch::SecretSearch(std::string_view secret) {
-  const char first_byte = secret.at(0);
   const auto continues_character = [](char byte) { return (byte & 0xC0) == 0x80; };
   while (!secret.empty()) {
     std::size_t size = 1;
@@ -112,12 +76,10 @@ SecretSearch::SecretSearch(std::string_view secret) {
   for (const std::string& one : spellings_.at(0)) {
     first_bytes_.set(static_cast<unsigned char>(one.front()));
   }
-  if (kMargin.find(first_byte) != kMargin.npos) first_bytes_.set();
 }
 
-std::size_t SecretSearch::match(const Unwrapped& unwrapped, std::size_t begin, std::size_t first,
+std::size_t SecretSearch::match(std::string_view text, std::size_t begin, std::size_t first,
                                 std::size_t fewest) const {
-  const std::string_view text = unwrapped.text;
   // One spelling can be the start of another, so follow all of them.
   std::vector<std::size_t> places{begin}, next;
   std::size_t end_of_piece = 0;
@@ -126,13 +88,6 @@ std::size_t SecretSearch::match(const Unwrapped& unwrapped, std::size_t begin, s
     for (const std::size_t at : places) {
       for (const std::string& one : spellings_[i]) {
         if (text.substr(at).starts_with(one)) next.push_back(at + one.size());
-
-        // A character of the secret may have been taken for a part of the margin.
-        const std::string_view rest = std::string_view(one).substr(0, one.size() - 1);
-        if (kMargin.find(one.back()) != kMargin.npos && text.substr(at).starts_with(rest) &&
-            unwrapped.follows_break(at + rest.size())) {
-          next.push_back(at + rest.size());
-        }
       }
     }
     if (next.empty()) return end_of_piece;
@@ -151,9 +106,7 @@ std::size_t SecretSearch::match(const Unwrapped& unwrapped, std::size_t begin, s
   return 0;
 }
 
-std::vector<std::string_view> SecretSearch::find_all(std::string_view original) const {
-  const Unwrapped unwrapped(original);
-  const std::string_view text = unwrapped.text;
+std::vector<std::string_view> SecretSearch::find_all(std::string_view text) const {
   std::vector<std::string_view> found;
   std::size_t last_cut = text.npos;  // The end of the latest ellipsis.
   for (std::size_t at = 0; at < text.size(); ++at) {
@@ -163,18 +116,17 @@ std::vector<std::string_view> SecretSearch::find_all(std::string_view original) 
 
     // After an ellipsis, the text can continue with any character of the secret.
     const bool may_begin = first_bytes_[static_cast<unsigned char>(text[at])];
-    std::size_t end = may_begin ? match(unwrapped, at, 0, kShortestPiece) : 0;
+    std::size_t end = may_begin ? match(text, at, 0, kShortestPiece) : 0;
     const bool follows_cut = last_cut != text.npos && at - last_cut <= kLongestRemnant;
     for (std::size_t first = 1; follows_cut && end == 0 && first < spellings_.size(); ++first) {
       if (at == last_cut) {
-        end = match(unwrapped, at, first, kShortestPiece);
+        end = match(text, at, first, kShortestPiece);
       } else if (spellings_[first - 1].size() > 1) {
-        end = match(unwrapped, at, first, kShortestPieceWithRemnant);
+        end = match(text, at, first, kShortestPieceWithRemnant);
       }
     }
     if (end <= at) continue;
-    const std::size_t from = unwrapped.origins[at];
-    found.push_back(original.substr(from, unwrapped.origins[end - 1] + 1 - from));
+    found.push_back(text.substr(at, end - at));
     at = end - 1;
   }
   return found;

@@ -8,6 +8,13 @@
 #include <boost/algorithm/string/case_conv.hpp>
 #include <boost/algorithm/string/replace.hpp>
 #include <boost/algorithm/string/trim.hpp>
+#include <boost/archive/iterators/base64_from_binary.hpp>
+#include <boost/archive/iterators/transform_width.hpp>
+#include <map>
+#include <mutex>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <shared_mutex>
 #include <sstream>
 
 #include "reports/render/secret_search.h"
@@ -15,8 +22,11 @@
 namespace holdfast::report {
 namespace {
 
+namespace fs = std::filesystem;
+
 constexpr const char* kAnonymousMask = "***";
 constexpr std::string_view kNamedMask = R"(\*\*\*[A-Za-z_][\w.]*\*\*\*)";
+constexpr std::string_view kJsonString = R"re("((?:\\.|[^"\\\n])+)")re";
 // The end of a setting's name. A plain "token" is no credential: locks use that word too.
 constexpr std::string_view kCredentialName =
     R"((?i:password|passwd|secret|(?:\b|_)(?:pass|pwd|auth)|)"
@@ -27,21 +37,30 @@ struct Secret {
   SecretSearch search{value};
 };
 
-std::vector<Secret> known_secrets;  // The longest is first, because it may contain another.
+// A member of "env" in a user's file.
+struct FileVariable {
+  std::string name, value, mask;
+  std::shared_ptr<const RE2> member;  // Matches it in the text of a file. The group is its value.
+};
+
+std::shared_mutex secrets_mutex;            // Guards all of these.
+std::vector<Secret> known_secrets;          // The longest is first, because it may contain another.
+std::vector<FileVariable> file_variables;   // Those of the latest file are first.
+std::set<fs::path> public_paths;            // They are absolute.
+std::map<std::string, bool> short_secrets;  // By origin: whether it has been taken.
 
 re2::StringPiece piece(std::string_view text) { return {text.data(), text.size()}; }
 
 // Matches the password in a URL. What follows a port is none.
 const RE2& url_password() {
-  constexpr std::string_view kWrap = R"(\n[ >|/]*)", kStart = R"(\d*[^\d\s/"',)@])";
+  constexpr std::string_view kStart = R"(\d*[^\d\s/"',)@])";
   static const RE2 pattern(
       fmt::format(R"(://:([^\s"@]*/[^\s"@]*)@|)"  // Without a user or a host, it cannot be a port.
-                  R"(:/(?:{0})?/(?:[^\s:/\["]|{0})*:(?:{0})?(?:)"
-                  R"((\d+|{1}[^\s/"]*)@|)"                       // People do not encode an "@",
+                  R"(://[^\s:/\["]*:(?:)"
+                  R"((\d+|{0}[^\s/"]*)@|)"                       // People do not encode an "@",
                   R"(([^\d\s/"',)@${{][^\s"@]*)@|)"              // or a "/".
-                  R"(({1}(?:[^\s/"'()@]|{0})*)@|)"               // It may be wrapped,
-                  R"(({1}[^\s/"@]*?)(?:\.\.\.|\xE2\x80\xA6)))",  // or cut.
-                  kWrap, kStart),
+                  R"(({0}[^\s/"@]*?)(?:\.\.\.|\xE2\x80\xA6)))",  // It may be cut.
+                  kStart),
       RE2::Latin1);
   return pattern;
 }
@@ -49,7 +68,7 @@ const RE2& url_password() {
 // Returns the patterns for credentials that their context reveals. The group that matches has one.
 std::array<const RE2*, 3> credential_patterns() {
   static const RE2 in_sql(R"((?i)(?:password|identified\s+by)[ =(]+'([^'\n]+)')", RE2::Latin1);
-  static const RE2 in_json(fmt::format(R"re({}"\s*:\s*"((?:\\.|[^"\\\n])+)")re", kCredentialName),
+  static const RE2 in_json(fmt::format(R"re({}"\s*:\s*{})re", kCredentialName, kJsonString),
                            RE2::Latin1);
   return {&url_password(), &in_sql, &in_json};
 }
@@ -57,7 +76,7 @@ std::array<const RE2*, 3> credential_patterns() {
 // Returns the parts of `text` that the pattern takes for credentials, in order.
 std::vector<std::string_view> credentials_in(std::string_view text, const RE2& pattern) {
   std::vector<std::string_view> all;
-  std::array<re2::StringPiece, 6> groups;
+  std::array<re2::StringPiece, 5> groups;
   for (std::size_t at = 0; pattern.Match(piece(text), at, text.size(), RE2::UNANCHORED,
                                          groups.data(), static_cast<int>(groups.size()));) {
     at = static_cast<std::size_t>(groups[0].data() - text.data()) + groups[0].size();
@@ -69,8 +88,7 @@ std::vector<std::string_view> credentials_in(std::string_view text, const RE2& p
 }
 
 void add_secret(const std::string& name, const std::string& value) {
-  // Values such as "1" and "false" occur everywhere. The program's name marks a file as a report.
-  constexpr std::size_t kShortestSecret = 6;
+  // The program's name marks a file as a report.
   if (value.size() < kShortestSecret || boost::to_lower_copy(value) == "holdfast") return;
   if (std::ranges::count(known_secrets, value, &Secret::value) > 0) return;
   known_secrets.push_back({value, name.empty() ? kAnonymousMask : "***" + name + "***"});
@@ -80,7 +98,24 @@ std::string name_of_part(const std::string& name, const std::string& part) {
   return name.empty() ? "" : name + "." + part;
 }
 
-// Adds a value, and the forms that reports give to binary data and to names in SQL.
+// Adds the digits of base64 that depend only on the value, for each place that it can have in a
+// group of three bytes. So it is also found within a longer text, such as "user:password".
+void add_base64(const std::string& value) {
+  using namespace boost::archive::iterators;
+  using Encoder = base64_from_binary<transform_width<const char*, 6, 8>>;
+  for (const std::size_t before : {0U, 1U, 2U}) {
+    const std::string bytes = std::string(before, '\0') + value;
+    std::string digits(Encoder(bytes.data()), Encoder(bytes.data() + bytes.size()));
+    digits.resize(bytes.size() * 8 / 6);
+    digits.erase(0, (before * 8 + 5) / 6);
+    add_secret("", digits);
+    std::ranges::replace(digits, '+', '-');  // This is the alphabet for URLs.
+    std::ranges::replace(digits, '/', '_');
+    add_secret("", digits);
+  }
+}
+
+// Adds a value, its base64, and the forms that reports give to binary data and to names in SQL.
 void add_value(const std::string& name, const std::string& value) {
   const std::size_t before = known_secrets.size();
   add_secret(name, value);
@@ -90,6 +125,13 @@ void add_value(const std::string& name, const std::string& value) {
   for (const char c : value) hexadecimal += fmt::format("{:02x}", static_cast<unsigned char>(c));
   add_secret(name_of_part(name, "hex"), hexadecimal);
   add_secret(name_of_part(name, "lower"), boost::to_lower_copy(value));
+  add_base64(value);
+}
+
+// Adds a value, or else notes its `origin` for take_short_secrets().
+void add_or_note(const std::string& name, const std::string& value, const std::string& origin) {
+  if (!value.empty() && value.size() < kShortestSecret) short_secrets.try_emplace(origin, false);
+  add_value(name, value);
 }
 
 // Undoes the percent-encoding of a URL.
@@ -106,7 +148,7 @@ std::string percent_decoded(std::string text) {
 
 // Adds the credentials in `text`, because a program may print one without its context. Skips one
 // that the text also has in the open, as in "postgres://postgres:postgres@db".
-void add_credentials(const std::string& name, std::string_view text) {
+void add_credentials(const std::string& name, std::string_view text, const std::string& origin) {
   int number = 0;
   for (const RE2* pattern : credential_patterns()) {
     for (const std::string_view one : credentials_in(text, *pattern)) {
@@ -114,8 +156,31 @@ void add_credentials(const std::string& name, std::string_view text) {
           text.npos) {
         continue;
       }
-      add_value(name_of_part(name, fmt::format("password{}", ++number)),
-                pattern == &url_password() ? percent_decoded(std::string(one)) : std::string(one));
+      add_or_note(name_of_part(name, fmt::format("password{}", ++number)),
+                  pattern == &url_password() ? percent_decoded(std::string(one)) : std::string(one),
+                  origin);
+    }
+  }
+}
+
+// Adds the members of each "env" in `value`. `counts` has how many of each name the file has had.
+void add_file_variables(const nlohmann::json& value, std::map<std::string, int>& counts) {
+  static const RE2 other_character(R"(\W)", RE2::Latin1);
+  if (!value.is_structured()) return;
+  for (const auto& [key, member] : value.items()) {
+    if (key != "env" || !member.is_object()) {
+      add_file_variables(member, counts);
+      continue;
+    }
+    for (const auto& [name, text] : member.items()) {
+      if (!text.is_string() || has_named_mask(text.get<std::string>())) continue;
+      std::string word = name;
+      RE2::GlobalReplace(&word, other_character, "_");
+      if (const int number = ++counts[word]; number > 1) word += fmt::format(".{}", number);
+      const auto pattern = std::make_shared<const RE2>(
+          fmt::format(R"re("{}"\s*:\s*{})re", RE2::QuoteMeta(name), kJsonString), RE2::Latin1);
+      file_variables.insert(file_variables.begin(),
+                            {name, text, "***env." + word + "***", pattern});
     }
   }
 }
@@ -137,24 +202,49 @@ std::string with_masks(std::string_view text, const std::vector<std::string_view
   return out.append(rest, text.end());
 }
 
-// Masks the known secrets from the given one on. Each is searched only between the longer ones, so
-// that no mask is masked.
-std::string without_known(std::string_view text, std::size_t first = 0) {
-  for (std::size_t i = first; i < known_secrets.size(); ++i) {
-    const Secret& secret = known_secrets[i];
-    const std::vector<std::string_view> parts = secret.search.find_all(text);
-    if (parts.empty()) continue;
+// Returns `part`, which is a view of `text`, with what surrounds it up to the nearest `ends`.
+std::string_view word_around(std::string_view text, std::string_view part, std::string_view ends) {
+  const auto at = static_cast<std::size_t>(part.data() - text.data());
+  const std::size_t begin = text.substr(0, at).find_last_of(ends) + 1;  // npos gives 0.
+  return text.substr(begin, text.find_first_of(ends, at + part.size()) - begin);
+}
 
-    std::string out;
-    const auto* rest = text.begin();
-    for (const std::string_view part : parts) {
-      out += without_known({rest, part.begin()}, i + 1);
-      out += part == secret.value ? secret.mask : kAnonymousMask;
-      rest = part.end();
-    }
-    return out + without_known({rest, text.end()}, i + 1);
+// Returns true if `part` is in the path of a project's file, or of one that is named after a public
+// path. Such a path must work, and its name shows the value anyway.
+bool is_in_path(std::string_view text, std::string_view part) {
+  static const RE2 like_path(R"(/|\.\w)", RE2::Latin1);
+  const std::string_view word = word_around(text, part, " \t\n\"'`()<>:=,");
+  if (!RE2::PartialMatch(piece(word), like_path) || word.starts_with("//")) return false;
+
+  return std::ranges::any_of(public_paths, [&](const fs::path& path) {
+    std::error_code missing;
+    const fs::path folder = fs::is_directory(path, missing) ? path : path.parent_path();
+    return path.native().find(part) != std::string::npos ||
+           (!word.starts_with('/') && fs::exists(folder / word, missing));
+  });
+}
+
+// A text can be masked twice, as when it is wrapped and then printed.
+bool is_in_mask(std::string_view text, std::string_view part) {
+  const std::string mask = fmt::format("***{}***", word_around(text, part, "*"));
+  return std::ranges::count(known_secrets, mask, &Secret::mask) +
+                 std::ranges::count(file_variables, mask, &FileVariable::mask) >
+             0 &&
+         text.find(mask) != text.npos;
+}
+
+std::string without_known(std::string text) {
+  for (const Secret& secret : known_secrets) {
+    std::vector<std::string_view> parts = secret.search.find_all(text);
+    std::erase_if(parts, [&](std::string_view part) {
+      return is_in_mask(text, part) || (part == secret.value && is_in_path(text, part));
+    });
+    if (parts.empty()) continue;
+    text = with_masks(text, parts, [&](std::string_view part) {
+      return part == secret.value ? secret.mask : kAnonymousMask;
+    });
   }
-  return std::string(text);
+  return text;
 }
 
 // Returns the mask for a credential in a text whose known secrets are masked.
@@ -163,11 +253,26 @@ std::string mask_in_context(std::string_view credential) {
   return RE2::FullMatch(piece(credential), named) ? std::string(credential) : kAnonymousMask;
 }
 
+std::string without_secrets(std::string_view text) {
+  std::string out = without_known(std::string(text));
+  const auto mask_all = [&out](const RE2& pattern) {
+    if (!RE2::PartialMatch(out, pattern)) return;
+    out = with_masks(out, credentials_in(out, pattern), mask_in_context);
+  };
+  for (const RE2* pattern : credential_patterns()) mask_all(*pattern);
+  if (out.find('"') == out.npos) return out;
+  for (const FileVariable& variable : file_variables) mask_all(*variable.member);
+  return out;
+}
+
 }  // namespace
 
-void set_secrets(const Variables& variables, std::span<const std::string> arguments) {
-  known_secrets.clear();
+void add_secrets(const Variables& variables, std::span<const std::string> arguments) {
+  const std::unique_lock lock(secrets_mutex);
   for (const auto& [name, value] : variables) {
+    const std::string origin = name.empty() ? "the server's password" : name;
+    if (value.find('\n') == value.npos) add_or_note(name, boost::trim_copy(value), origin);
+
     // Output is masked line by line.
     std::istringstream lines(value);
     int number = 0;
@@ -175,51 +280,83 @@ void set_secrets(const Variables& variables, std::span<const std::string> argume
       add_value(number++ == 0 ? name : name_of_part(name, std::to_string(number)),
                 boost::trim_copy(line));
     }
-    add_credentials(name, value);
+    add_credentials(name, value, "a password in " + origin);
   }
 
   static const RE2 assignment(fmt::format(R"re({}="?(.*?)"?$)re", kCredentialName), RE2::Latin1);
+  const std::string origin = "a password in the command";
   for (const std::string& argument : arguments) {
-    if (std::string value; RE2::PartialMatch(argument, assignment, &value)) add_value("", value);
-    add_credentials("", argument);
+    std::string value;
+    const bool is_assigned = RE2::PartialMatch(argument, assignment, &value);
+    if (is_assigned && !value.starts_with(kAnonymousMask)) add_or_note("", value, origin);
+    add_credentials("", argument, origin);
   }
   sort_secrets();
 }
 
-void add_secrets_of_file(std::string_view text) {
-  const std::string rest = masked(text);
+void add_secrets_of_file(const fs::path& file, std::string_view text) {
+  add_public_path(file);
+  const std::unique_lock lock(secrets_mutex);
+  const std::string rest = without_secrets(text);
   for (const RE2* pattern : credential_patterns()) {
     for (const std::string_view one : credentials_in(text, *pattern)) {
       const bool is_public = rest.find(one) != rest.npos || one.starts_with(kAnonymousMask);
-      if (!is_public) add_value("", std::string(one));
+      if (!is_public) add_or_note("", std::string(one), "a password in " + file.string());
     }
   }
   sort_secrets();
+
+  // No file has an "env" this deep. The limit bounds the recursion.
+  const auto is_shallow = [](int depth, auto, const auto&) { return depth < 8; };
+  std::map<std::string, int> counts;
+  add_file_variables(
+      nlohmann::json::parse(text, is_shallow, /*allow_exceptions=*/false, /*ignore_comments=*/true),
+      counts);
+}
+
+void add_public_path(const fs::path& path) {
+  const std::unique_lock lock(secrets_mutex);
+  std::error_code ignored;
+  public_paths.insert(fs::absolute(path, ignored));
+}
+
+std::vector<std::string> take_short_secrets() {
+  const std::unique_lock lock(secrets_mutex);
+  std::vector<std::string> origins;
+  for (auto& [origin, is_taken] : short_secrets) {
+    if (!std::exchange(is_taken, true)) origins.push_back(origin);
+  }
+  return origins;
 }
 
 std::string masked(std::string_view text) {
-  std::string out = without_known(text);
-  for (const RE2* pattern : credential_patterns()) {
-    if (!RE2::PartialMatch(out, *pattern)) continue;
-    out = with_masks(out, credentials_in(out, *pattern), mask_in_context);
+  const std::shared_lock lock(secrets_mutex);
+  return without_secrets(text);
+}
+
+std::string masked_member(std::string_view name, std::string_view value) {
+  static const RE2 of_credential(fmt::format("{}$", kCredentialName), RE2::Latin1);
+  const std::string shown = masked(value);
+  const bool is_credential = !value.empty() && RE2::PartialMatch(piece(name), of_credential);
+  return is_credential ? mask_in_context(shown) : shown;
+}
+
+std::optional<std::string> mask_of_file_variable(std::string_view name, std::string_view value) {
+  const std::shared_lock lock(secrets_mutex);
+  for (const FileVariable& variable : file_variables) {
+    if (variable.name == name && variable.value == value) return variable.mask;
   }
-  return out;
-}
-
-bool names_credential(std::string_view name) {
-  static const RE2 pattern(fmt::format("{}$", kCredentialName), RE2::Latin1);
-  return RE2::PartialMatch(piece(name), pattern);
-}
-
-std::string masked_credential(std::string_view value) {
-  return value.empty() ? "" : mask_in_context(without_known(value));
+  return std::nullopt;
 }
 
 std::string unmasked(std::string text, std::string (*encode)(const std::string&)) {
-  for (const Secret& secret : known_secrets) {
-    if (secret.mask == kAnonymousMask) continue;
-    boost::replace_all(text, secret.mask, encode == nullptr ? secret.value : encode(secret.value));
-  }
+  const std::shared_lock lock(secrets_mutex);
+  const auto undo = [&](const auto& one) {
+    if (one.mask == kAnonymousMask) return;
+    boost::replace_all(text, one.mask, encode == nullptr ? one.value : encode(one.value));
+  };
+  std::ranges::for_each(known_secrets, undo);
+  std::ranges::for_each(file_variables, undo);
   return text;
 }
 

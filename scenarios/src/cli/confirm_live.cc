@@ -70,7 +70,8 @@ bool confirm_finding(search::ExplainedExample& example) {
   // Real timing differs from run to run, so a bug with a narrow window gets several runs.
   const std::uint64_t runs = example.finding.is_bug() ? 3 : 1;
   for (std::uint64_t seed = 1; seed <= runs; ++seed) {
-    const LiveAttempt live = attempt_live(example.text, example.name, {{"/expect", expect}}, seed);
+    const LiveAttempt live =
+        attempt_live(example.text.plain, example.name, {{"/expect", expect}}, seed);
     const bool is_confirmed = std::ranges::any_of(live.result.checks, [&](const auto& count) {
       return count.check == check && count.violated > 0;
     });
@@ -85,7 +86,7 @@ bool confirm_finding(search::ExplainedExample& example) {
 // failed.
 bool confirm_evidence(suite::CellEvidence& evidence, Duration retry) {
   warn_if_slow(evidence.name, evidence.run.history);
-  const LiveAttempt live = attempt_live(evidence.text, evidence.file, {}, 1);
+  const LiveAttempt live = attempt_live(evidence.text.plain, evidence.file, {}, 1);
   evidence.live = live.obstacle;
   if (!live.obstacle.empty()) return !live.has_environment_failure;
 

@@ -166,7 +166,7 @@ int write_starter(const std::string& name, const std::string& language) {
   exit_on_error(report::create_folder(".", fs::path(code).parent_path()));
   for (const auto& [file, text] : files) {
     // Another lock's starter may already have written the type declarations.
-    if (!is_taken(file)) exit_on_error(report::write_unmasked(file, text));
+    if (!is_taken(file)) exit_on_error(report::write_file(file, text));
   }
   const char* const task =
       language.empty() ? "program's command into the second" : "lock into the first";

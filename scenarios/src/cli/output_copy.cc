@@ -6,7 +6,6 @@
 #include <fstream>
 #include <system_error>
 
-#include "reports/render/masked_file.h"
 #include "reports/render/output_files.h"
 #include "scenarios/src/model/files/trust.h"
 
@@ -15,7 +14,7 @@ namespace holdfast::cli {
 std::optional<std::string> write_copy(const std::string& path, const std::string& text,
                                       std::ios::openmode mode) {
   std::ofstream file(path, std::ios::binary | mode);
-  file << (text.starts_with('<') ? report::masked_markup(text) : report::masked_json(text));
+  file << text;
   file.close();
   if (file) return std::nullopt;
   return "cannot write " + path + ": " + std::generic_category().message(errno);

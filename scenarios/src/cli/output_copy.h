@@ -9,7 +9,7 @@
 namespace holdfast::cli {
 
 // Writes the file of --junit or --json in place, because it may be a device such as /dev/stdout.
-// Masks the secrets in `text`, which is XML or JSON. Returns an error message, or nullopt.
+// Returns an error message, or nullopt.
 std::optional<std::string> write_copy(const std::string& path, const std::string& text,
                                       std::ios::openmode mode = std::ios::trunc);
 

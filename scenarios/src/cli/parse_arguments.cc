@@ -52,7 +52,8 @@ void learn_secrets(const Arguments& arguments) {
   if (const char* const password = std::getenv("REDISCLI_AUTH")) {
     variables.emplace_back("", password);
   }
-  report::set_secrets(variables, arguments);
+  report::add_secrets(variables, arguments);
+  report::add_public_path(".");
 }
 
 ParsedArguments parse_arguments(const std::string& command, Arguments arguments,
@@ -74,6 +75,9 @@ ParsedArguments parse_arguments(const std::string& command, Arguments arguments,
     po::notify(parsed.values);
     for (const po::option& option : given.options) {
       if (option.string_key == "positional") continue;
+      for (const char* output : {"out", "junit", "json"}) {
+        if (option.string_key == output) report::add_public_path(option.value.at(0));
+      }
       const std::string value = option.value.empty() ? "" : "=" + option.value.front();
       parsed.options.push_back("--" + option.string_key + value);
     }

@@ -95,9 +95,12 @@ std::string printed_by(const std::function<void()>& work) {
   return text;
 }
 
-void mask_secrets_of_file(std::string_view text) {
-  const std::lock_guard lock(screen_mutex);
-  report::add_secrets_of_file(text);
+void note_short_secrets() {
+  for (const std::string& origin : report::take_short_secrets()) {
+    print_note(report::escape_terminal(fmt::format(
+        "warning: {} has fewer than {} characters, so it is not masked if a program prints it",
+        origin, report::kShortestSecret)));
+  }
 }
 
 void print_escaped_line(std::string_view text) { print(report::escape_terminal(text) + "\n"); }
@@ -121,7 +124,7 @@ void show_status(std::string_view status) {
   const std::lock_guard lock(screen_mutex);
   // A line that wraps could not be replaced.
   const std::string line =
-      report::shortened(report::escape_terminal(report::masked(status)), terminal_columns() - 1);
+      report::shortened(report::escape_terminal(status), terminal_columns() - 1);
   has_status_line = !line.empty();
   std::fprintf(stderr, "\r\033[K%s", line.c_str());
 }

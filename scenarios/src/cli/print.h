@@ -25,8 +25,8 @@ void print(std::string_view text);
 // Calls `work`, and returns what it would have printed to stdout from this thread.
 std::string printed_by(const std::function<void()>& work);
 
-// Calls report::add_secrets_of_file() at a time when no other thread prints.
-void mask_secrets_of_file(std::string_view text);
+// Warns once of each secret that is too short to mask. Call it before a driver starts.
+void note_short_secrets();
 
 // Prints `text` to stdout as one line, even if it contains line breaks.
 void print_escaped_line(std::string_view text);

@@ -9,7 +9,7 @@
 
 #include "reports/render/escape.h"
 #include "reports/render/formats.h"
-#include "reports/render/masked_file.h"
+#include "reports/render/masked_json.h"
 #include "reports/render/outcome.h"
 #include "reports/render/output_files.h"
 #include "reports/render/secrets.h"
@@ -27,6 +27,7 @@
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/model/files/trust.h"
 #include "scenarios/src/model/files/user_text.h"
+#include "scenarios/src/model/json/document.h"
 #include "scenarios/src/model/json/overrides.h"
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/model/scale.h"
@@ -191,6 +192,17 @@ std::optional<model::RedisVersion> installed_version(const RunOptions& options) 
   return std::nullopt;
 }
 
+// Learns the values of "env" from the lock file that a finding or an evidence names.
+void learn_lock_file(const std::string& file, const std::string& text) {
+  model::Errors ignored;
+  const auto document = model::read_document(text, file, ignored);
+  const model::Value* const finding = document ? document->find("finding") : nullptr;
+  const model::Value* const source = finding != nullptr ? finding->find("file") : nullptr;
+  if (source == nullptr) return;
+  const std::string lock_file = model::find_in_checkout(report::unmasked(source->text), file);
+  report::add_secrets_of_file(lock_file, model::read_user_text(lock_file, ignored).value_or(""));
+}
+
 // Parses a file in which Holdfast may have masked the values of variables, such as a saved finding.
 model::ParseResult parse_unmasked(const std::string& file,
                                   const std::map<std::string, std::string>& set,
@@ -198,7 +210,8 @@ model::ParseResult parse_unmasked(const std::string& file,
   model::Errors ignored;  // parse_file() reports them.
   const std::string written =
       model::is_file(file) ? model::read_user_text(file, ignored).value_or("") : "";
-  report::add_secrets_of_file(written);
+  report::add_secrets_of_file(file, written);
+  if (model::is_exec_allowed() && report::has_named_mask(written)) learn_lock_file(file, written);
   const std::string text = report::unmasked_json(written);
   if (text == written) return model::parse_file(file, set, worlds);
   if (!model::is_exec_allowed()) {
@@ -219,8 +232,10 @@ model::ParseResult parse_one(const std::string& file, const RunOptions& options,
   const Scenario* const parsed = std::get_if<Scenario>(&result);
   for (const std::string& included : parsed ? parsed->included_files : Arguments()) {
     if (!model::has_json_extension(included)) continue;
-    report::add_secrets_of_file(model::read_text_file(included).value_or(""));
+    model::Errors ignored;
+    report::add_secrets_of_file(included, model::read_user_text(included, ignored).value_or(""));
   }
+  note_short_secrets();
   if (!installed || !parsed || !parsed->sim || !parsed->live || parsed->servers.front().version) {
     return engine::with_measured_settings(std::move(result), worlds);
   }

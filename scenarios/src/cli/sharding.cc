@@ -10,7 +10,7 @@
 
 #include <holdfast/version.h>
 
-#include "reports/render/masked_file.h"
+#include "reports/render/masked_json.h"
 #include "reports/render/output_files.h"
 #include "reports/render/secrets.h"
 #include "scenarios/src/clients/external/capabilities.h"
@@ -277,12 +277,12 @@ void Sharding::save_and_exit(nlohmann::json results, std::size_t inputs,
   const std::uint64_t number = shard_->first + 1, count = shard_->stride;
   const nlohmann::json plain =
       ShardFile{number, count, command_, scenarios_, program_hash(), inputs, std::move(results)};
-  auto json = nlohmann::json::parse(report::masked_json(plain.dump()));
+  auto json = report::masked_json(plain);
   json["checksum"] = hash_of(json.dump());
 
   const std::string path = shard_path(out, *shard_);
   exit_on_error(report::check_replaceable(path));
-  exit_on_error(report::write_unmasked(path, json.dump() + '\n'));
+  exit_on_error(report::write_file(path, json.dump() + '\n'));
   print(fmt::format("shard {} of {}: {}\n", number, count, path));
   throw Exit{kOk};
 }

@@ -89,8 +89,7 @@ std::optional<std::string> update_baseline(const plan::Subject& subject,
     return std::nullopt;
   }
 
-  // Its settings are masked. The names of its rows must stay, even if a secret is the same word.
-  auto problem = report::write_unmasked(path, baseline_text(make_baseline(subject, *done.table)));
+  auto problem = report::write_file(path, baseline_text(make_baseline(subject, *done.table)));
   if (!problem) print_sentence("Recorded " + path + ". Commit it.");
   return problem;
 }
@@ -143,7 +142,7 @@ std::optional<std::string> write_evidence(const std::string& out, const suite::T
   }
   for (const suite::TableRow& row : done.table->rows) {
     for (const suite::CellEvidence* one : row.all_evidence()) {
-      if (auto problem = report::write_report(one->file, one->text)) return problem;
+      if (auto problem = report::write_report(one->file, one->text.masked)) return problem;
     }
   }
   return std::nullopt;

@@ -10,6 +10,7 @@
 #include <sstream>
 #include <utility>
 
+#include "reports/render/secrets.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/capabilities.h"
@@ -208,7 +209,8 @@ void read_subjects(const ParsedArguments& parsed, TestOptions& options) {
     const auto text = model::read_user_text(file, unreadable);
     if (!text) bad_input(unreadable.sorted().front().text());
 
-    mask_secrets_of_file(*text);
+    report::add_secrets_of_file(file, *text);
+    note_short_secrets();
     auto result = parse_within_budget(*text, file, set, options);
     if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&result)) {
       failed = print_all(*errors);

@@ -8,6 +8,7 @@
 #include "reports/check/thresholds.h"
 #include "reports/diagnose/messages.h"
 #include "reports/render/escape.h"
+#include "reports/render/masked_json.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/engine/classify.h"
@@ -351,11 +352,12 @@ std::optional<model::Scenario> Subject::parse(const std::string& trial) const {
   return std::nullopt;
 }
 
-std::string Subject::file_text(const std::string& trial, const std::string& keys) const {
+FileText Subject::file_text(const std::string& trial, const std::string& keys) const {
   Json document = Json::parse(setup);
   document.update(Json::parse(trial));
   document.update(Json::parse(keys));
-  return model::format_json(document) + "\n";
+  return {model::format_json(document) + "\n",
+          model::format_json(report::masked_json(document, report::EnvValues::masked)) + "\n"};
 }
 
 std::variant<Subject, std::vector<model::ParseError>> parse_subject(

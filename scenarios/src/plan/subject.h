@@ -55,6 +55,12 @@ struct PlannedTrial {
 // and the shrinker edits it.
 std::string trial_text(const model::Scenario& scenario);
 
+// The text of a scenario file.
+struct FileText {
+  std::string plain;   // It has the user's secrets, and so is only for runs.
+  std::string masked;  // For files and pages.
+};
+
 struct Subject {
   model::Scenario scenario;               // Has no faults and no expectations.
   std::string setup = {};                 // A JSON object with the keys that all trials share.
@@ -85,7 +91,7 @@ struct Subject {
   // from an untrusted source.
   std::optional<model::Scenario> parse(const std::string& trial) const;
   // Returns a scenario file for a trial's text. The JSON object `keys` adds or replaces keys.
-  std::string file_text(const std::string& trial, const std::string& keys = "{}") const;
+  FileText file_text(const std::string& trial, const std::string& keys = "{}") const;
 };
 
 // Parses a scenario file. See overrides.h for `set`.  May throw external::Failure.

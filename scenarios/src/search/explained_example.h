@@ -18,7 +18,7 @@ struct ExplainedExample : Example {
   std::string harm = {};  // What the cause did to the user, such as "two holders".
   std::vector<check::Finding> symptoms = {};  // Other findings of the same mistake.
   std::string first_bug = {};                 // For a bug, see first_bug_of().
-  std::string text = {};                      // A scenario file with the violation.
+  plan::FileText text = {};                   // A scenario file with the violation.
   report::ViolationRun run = {};              // The history, its check result and the fixes.
 
   // The caller of make_findings() sets the fields below.

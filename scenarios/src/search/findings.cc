@@ -36,7 +36,7 @@ using model::Scenario;
 std::vector<report::TestedFix> tested_fixes(const plan::Subject& subject,
                                             const ExplainedExample& example,
                                             const JudgeFix& judge) {
-  auto parsed = model::parse_text(subject.file_text(example.trial), subject.scenario.file, {},
+  auto parsed = model::parse_text(subject.file_text(example.trial).plain, subject.scenario.file, {},
                                   model::Worlds::sim_only);
   auto* const found = std::get_if<Scenario>(&parsed);
   if (found == nullptr) return {};
@@ -204,8 +204,9 @@ void complete_finding(const plan::Subject& subject, const SearchOptions& options
   if (judge && options.should_stop()) example.complete = false;
 
   // The file starts with a comment that explains it.
+  std::string head;
   const auto comment = [&](const std::string& text) {
-    for (const std::string& line : report::wrap(text, 97)) example.text += "// " + line + "\n";
+    for (const std::string& line : report::wrap(text, 97)) head += "// " + line + "\n";
   };
   const std::string& sentence = example.run.explanation.sentence;
   const bool has_paths = example.finding.check == check::Check::library_crash;
@@ -214,11 +215,12 @@ void complete_finding(const plan::Subject& subject, const SearchOptions& options
       "Found by Holdfast. {}.",
       example.is_explained ? summary : "Pass this file to `holdfast test` for an explanation"));
   comment(report::capitalized(example.labelled().text()));
-  if (!fixes.empty()) example.text += "//\n// Tested fixes:\n";
+  if (!fixes.empty()) head += "//\n// Tested fixes:\n";
   for (const report::TestedFix& fix : report::by_usefulness(fixes)) {
     comment("- " + fix.text());
   }
-  example.text += subject.file_text(example.trial, keys.dump());
+  example.text = subject.file_text(example.trial, keys.dump());
+  example.text.masked.insert(0, head);
 }
 
 }  // namespace

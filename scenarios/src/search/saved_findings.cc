@@ -6,7 +6,7 @@
 #include <array>
 #include <stdexcept>
 
-#include "reports/render/masked_file.h"
+#include "reports/render/masked_json.h"
 #include "reports/render/output_files.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/files/catalogue_files.h"
@@ -130,9 +130,9 @@ std::string SavedFindings::save(const ExplainedExample& example) {
   });
   if (known != reproducing_.end()) return known->second;
 
-  const std::string text = report::masked_json(example.text);
+  const std::string& text = example.text.masked;
   if (const auto own = written_.find(example.finding.key()); own != written_.end()) {
-    if (const auto problem = report::write_unmasked(own->second, text)) {
+    if (const auto problem = report::write_file(own->second, text)) {
       throw std::runtime_error(*problem);
     }
     return own->second;
@@ -142,7 +142,7 @@ std::string SavedFindings::save(const ExplainedExample& example) {
   const std::string start = folder / example.finding.title();
   for (int number = 1; !problem; ++number) {
     std::string file = number == 1 ? start + ".json" : fmt::format("{}-{}.json", start, number);
-    problem = report::write_unmasked(file, text, report::IfExists::keep);
+    problem = report::write_file(file, text, report::IfExists::keep);
     if (report::is_plain_file(file) && model::read_text_file(file) == text) {
       return written_[example.finding.key()] = file;
     }

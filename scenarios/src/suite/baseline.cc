@@ -14,7 +14,7 @@
 #include <holdfast/version.h>
 
 #include "reports/check/thresholds.h"
-#include "reports/render/masked_file.h"
+#include "reports/render/masked_json.h"
 #include "reports/render/wrap.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/files/catalogue_files.h"
@@ -72,7 +72,7 @@ TextByName settings_of(const Subject& subject) {
   }
 
   TextByName settings;
-  add_settings("", Json::parse(report::masked_json(file.dump())), settings);
+  add_settings("", report::masked_json(file), settings);
   return settings;
 }
 
@@ -341,7 +341,7 @@ std::variant<Baseline, model::ParseError> parse_baseline(const std::string& text
     for (const model::Member& one : members_of(fields, "settings")) {
       // The file may have been recorded without a secret's mask.
       const Json stored{{one.key, normalized(one.key, Json::parse(to_json(one.value)))}};
-      add_settings("", Json::parse(report::masked_json(stored.dump())), baseline.settings);
+      add_settings("", report::masked_json(stored), baseline.settings);
     }
     for (const model::Member& one : members_of(fields, "versions")) {
       baseline.versions[one.key] = Json::parse(to_json(one.value)).dump();

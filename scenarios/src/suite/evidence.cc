@@ -77,8 +77,8 @@ std::string waiting_sentence(const report::ViolationRun& run) {
       report::span(measured.blocked));
 }
 
-std::string scenario_text(const plan::Subject& subject, const model::Scenario& scenario,
-                          const RowInfo& row, const CellEvidence& evidence) {
+plan::FileText scenario_text(const plan::Subject& subject, const model::Scenario& scenario,
+                             const RowInfo& row, const CellEvidence& evidence) {
   const check::CheckResult& result = evidence.run.check_result;
   Json keys = {{"name", subject.output_name + "-" + evidence.name},
                {"description", row.meaning.substr(0, row.meaning.size() - 1)},
@@ -107,7 +107,9 @@ std::string scenario_text(const plan::Subject& subject, const model::Scenario& s
   const std::string comment =
       fmt::format("// From the row \"{}\" of a test.\n// Seed {} gave: {}.\n", row.name,
                   evidence.run.seed, harm_text(result.measured));
-  return comment + subject.file_text(plan::trial_text(scenario), keys.dump());
+  plan::FileText text = subject.file_text(plan::trial_text(scenario), keys.dump());
+  text.masked.insert(0, comment);
+  return text;
 }
 
 // Returns a limit that the row's blocked time exceeds, or nullopt if that time is of no concern.

@@ -19,7 +19,7 @@ namespace holdfast::suite {
 struct CellEvidence {
   std::string name = {};             // A file name without a suffix: "pause-blocked".
   std::vector<Column> columns = {};  // The cells that it shows.
-  std::string text = {};             // A scenario file that repeats the run.
+  plan::FileText text = {};          // A scenario file that repeats the run.
   report::ViolationRun run = {};
   Duration max_blocked{};  // If `run` explains a blocked lock: a limit that it exceeds.
 

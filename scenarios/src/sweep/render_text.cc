@@ -7,6 +7,7 @@
 
 #include "reports/render/escape.h"
 #include "reports/render/formats.h"
+#include "reports/render/secrets.h"
 #include "scenarios/src/sweep/table.h"
 
 namespace holdfast::sweep {
@@ -18,7 +19,7 @@ std::string csv_text(const std::string& text) {
       text.starts_with('-') && text.find_first_not_of("0123456789.dhmnsu", 1) == text.npos;
   const bool is_formula = text.find_first_of("=+-@\t\r") == 0 && !is_negative_number;
   std::ostringstream quoted;
-  quoted << std::quoted((is_formula ? "'" : "") + text, '"', '"');
+  quoted << std::quoted((is_formula ? "'" : "") + report::masked(text), '"', '"');
   return quoted.str();
 }
 

@@ -1,5 +1,6 @@
 """Secrets appear in no output, and masking them breaks no file and no replay."""
 
+import base64
 import json
 import os
 import re
@@ -228,3 +229,55 @@ def test_baseline_is_masked():
     recorded = holdfast("test --update")
     assert "***PREFIX***" in read("lock.baseline.json")
     assert_nothing_shows("hunter2", recorded)
+
+
+@pytest.mark.fixes(False)
+@pytest.mark.parametrize("file", ["production.json", "production/lock.json", "app-production.lock.json"])
+def test_value_in_the_path_of_a_lock_file_breaks_no_command(file):
+    os.environ.update(APP_ENV="production", HOLDFAST_PASS_ENV="APP_ENV")
+    write(Path(file).with_name("lock.py"), LOGS_IN)
+    write(file, LOCK_FILE)
+    found = holdfast("test --jobs=1 --fail-fast --set lock.options.note=production", file, status=1)
+    printed = shlex.split(re.search(r"holdfast (test \S+\.findings/.*)", found.output)[1])
+    assert Path(printed[1]).is_file() and read_json(printed[1])["finding"]["file"].endswith(Path(file).name)
+    replay = holdfast(*printed, status=1)
+    assert found.bugs and replay.bugs == found.bugs and "logs in with ***APP_ENV***" in replay.text
+
+
+def run_printing_driver(printed):
+    write("lock.py", "import base64\n" + LEAKY_DRIVER.replace('"cannot log in as {secret}"', f'"cannot log in as {{{printed}}}"'))
+    scenario = {"servers": ONE_SERVER, "lock": {"driver": "lock.py", "ttl": "1s"}, "clients": LATE_RELEASE}
+    return run_scenario(scenario, "--allow-exec", "--seeds=1", "--explain", status=1)
+
+
+@pytest.mark.fixes(False)
+@pytest.mark.parametrize("user", ["", "a:", "app:"])
+@pytest.mark.parametrize("encode", [base64.b64encode, base64.urlsafe_b64encode])
+def test_secret_is_masked_in_base64(user, encode):
+    secret = "made-up-key???>>>-123"
+    os.environ.update(TENANT_KEY=secret, HOLDFAST_PASS_ENV="TENANT_KEY")
+    result = run_printing_driver(f"base64.{encode.__name__}(({user!r} + secret + '!').encode()).decode()")
+    digits = encode(f"{user}{secret}!".encode()).decode()[8:-4]
+    assert re.search(r"cannot log in as \w*\*\*\*", result.text)
+    assert_nothing_shows("|".join(re.escape(digits[at:at + 6]) for at in range(len(digits) - 5)), result)
+
+
+@pytest.mark.fixes(False)
+@pytest.mark.parametrize("secret, is_short", [("4711x", True), ("4711xy", False)])
+def test_secret_that_is_too_short_is_named_before_a_driver_starts(secret, is_short):
+    os.environ.update(PIN=secret, HOLDFAST_PASS_ENV="PIN")
+    write("lock.py", "import os\nraise RuntimeError('wrong PIN ' + os.environ['PIN'])")
+    write("lock.json", LOCK_FILE)
+    before, after = holdfast("test lock.json", status=3).output.split("wrong PIN", 1)
+    assert ("PIN has fewer than 6 characters" in before) == is_short == (secret in after)
+
+
+@pytest.mark.parametrize("value", ["zqaxj-zqbxj", "zqaxj", 'zqaxj"<&>\\zqbxj'])
+def test_copies_of_a_lock_file_have_no_value_of_env_and_still_replay(value):
+    write("lock.py", f"import os\nassert os.environ['TENANT'] == {value!r}\n" + LOGS_IN)
+    write("lock.json", LOCK_FILE | {"lock": LOCK_FILE["lock"] | {"env": {"TENANT": value}}})
+    found = holdfast("test lock.json --jobs=1 --fail-fast --junit copy.xml", status=1)
+    [finding] = Path("lock.findings").iterdir()
+    results = [holdfast("test", finding, status=1), holdfast("run --allow-exec", finding, status=1)]
+    assert found.bugs and all(one.bugs == found.bugs for one in results)
+    assert_nothing_shows("zq.xj", found, *results)

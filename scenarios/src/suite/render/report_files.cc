@@ -7,6 +7,7 @@
 #include "reports/render/escape.h"
 #include "reports/render/formats.h"
 #include "reports/render/html.h"
+#include "reports/render/masked_json.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/suite/render/summary.h"
 #include "scenarios/src/suite/render/table_notes.h"
@@ -289,7 +290,7 @@ std::string render_findings_json(const std::vector<TestResult>& results) {
          {"missing_rows", missing_rows},
          {"findings", findings}});
   }
-  return Json{{"holdfast_findings", 1}, {"searches", searches}}.dump(1) + "\n";
+  return report::report_text(Json{{"holdfast_findings", 1}, {"searches", searches}}, 1) + "\n";
 }
 
 void add_evidence_pages(const TestResult& search, std::map<std::string, std::string>& pages) {
@@ -303,7 +304,7 @@ void add_evidence_pages(const TestResult& search, std::map<std::string, std::str
       shown.world = history::World::sim;
       shown.met = true;
       pages[page_name(search, *evidence) + ".html"] =
-          report::render_html(shown, run, evidence->text);
+          report::render_html(shown, run, evidence->text.masked);
     }
   }
 }
@@ -322,7 +323,7 @@ std::map<std::string, std::string> render_pages(const std::vector<TestResult>& r
       if (!example.is_explained) continue;
       const report::ScenarioResult shown = finding_result(example);
       pages[example.name + ".html"] =
-          report::render_html(shown, shown.violations.front(), example.text);
+          report::render_html(shown, shown.violations.front(), example.text.masked);
     }
     if (one.table) add_evidence_pages(one, pages);
   }
