@@ -84,7 +84,14 @@ std::size_t SecretSearch::match(std::string_view text, std::size_t begin, std::s
   std::vector<std::size_t> places{begin}, next;
   std::size_t end_of_piece = 0;
   for (std::size_t i = first; i < spellings_.size(); ++i) {
+    // A program may have broken the line here, perhaps in place of a space.
     next.clear();
+    for (std::size_t k = 0; i > first && k < places.size(); ++k) {
+      const std::size_t at = places[k];
+      if (text.substr(at, 1).find_first_of("\r\n") != 0) continue;
+      const std::size_t line = std::min(text.find_first_not_of(" \t\r\n", at), text.size());
+      (std::ranges::count(spellings_[i], " ") > 0 ? next : places).push_back(line);
+    }
     for (const std::size_t at : places) {
       for (const std::string& one : spellings_[i]) {
         if (text.substr(at).starts_with(one)) next.push_back(at + one.size());

@@ -146,6 +146,11 @@ std::string percent_decoded(std::string text) {
   return text;
 }
 
+// Returns the credential that a program gets from what the pattern has matched.
+std::string credential_value(std::string_view match, const RE2& pattern) {
+  return &pattern == &url_password() ? percent_decoded(std::string(match)) : std::string(match);
+}
+
 // Adds the credentials in `text`, because a program may print one without its context. Skips one
 // that the text also has in the open, as in "postgres://postgres:postgres@db".
 void add_credentials(const std::string& name, std::string_view text, const std::string& origin) {
@@ -157,8 +162,7 @@ void add_credentials(const std::string& name, std::string_view text, const std::
         continue;
       }
       add_or_note(name_of_part(name, fmt::format("password{}", ++number)),
-                  pattern == &url_password() ? percent_decoded(std::string(one)) : std::string(one),
-                  origin);
+                  credential_value(one, *pattern), origin);
     }
   }
 }
@@ -216,10 +220,16 @@ bool is_in_path(std::string_view text, std::string_view part) {
   const std::string_view word = word_around(text, part, " \t\n\"'`()<>:=,");
   if (!RE2::PartialMatch(piece(word), like_path) || word.starts_with("//")) return false;
 
+  std::error_code missing;
+  const fs::path here = fs::current_path(missing);
   return std::ranges::any_of(public_paths, [&](const fs::path& path) {
-    std::error_code missing;
+    if (word.starts_with('/')) {
+      const std::size_t at = path.native().find(part);
+      if (at != word.npos && word.starts_with(path.native().substr(0, at + part.size())))
+        return true;
+    }
     const fs::path folder = fs::is_directory(path, missing) ? path : path.parent_path();
-    return path.native().find(part) != std::string::npos ||
+    return path.lexically_proximate(here).native().find(part) != word.npos ||
            (!word.starts_with('/') && fs::exists(folder / word, missing));
   });
 }
@@ -255,13 +265,18 @@ std::string mask_in_context(std::string_view credential) {
 
 std::string without_secrets(std::string_view text) {
   std::string out = without_known(std::string(text));
-  const auto mask_all = [&out](const RE2& pattern) {
-    if (!RE2::PartialMatch(out, pattern)) return;
-    out = with_masks(out, credentials_in(out, pattern), mask_in_context);
-  };
-  for (const RE2* pattern : credential_patterns()) mask_all(*pattern);
+  for (const RE2* pattern : credential_patterns()) {
+    if (!RE2::PartialMatch(out, *pattern)) continue;
+    out = with_masks(out, credentials_in(out, *pattern), mask_in_context);
+  }
   if (out.find('"') == out.npos) return out;
-  for (const FileVariable& variable : file_variables) mask_all(*variable.member);
+  for (const FileVariable& variable : file_variables) {
+    std::vector<std::string_view> values = credentials_in(out, *variable.member);
+    std::erase_if(values, [&](std::string_view one) {
+      return nlohmann::json::parse(fmt::format(R"("{}")", one), nullptr, false) != variable.value;
+    });
+    out = with_masks(out, values, [&](std::string_view) { return variable.mask; });
+  }
   return out;
 }
 
@@ -301,7 +316,8 @@ void add_secrets_of_file(const fs::path& file, std::string_view text) {
   for (const RE2* pattern : credential_patterns()) {
     for (const std::string_view one : credentials_in(text, *pattern)) {
       const bool is_public = rest.find(one) != rest.npos || one.starts_with(kAnonymousMask);
-      if (!is_public) add_or_note("", std::string(one), "a password in " + file.string());
+      if (is_public) continue;
+      add_or_note("", credential_value(one, *pattern), "a password in " + file.string());
     }
   }
   sort_secrets();

@@ -70,7 +70,8 @@ class DriverFingerprints : public testing::TestWithParam<std::string> {
       forwards.push_back(fingerprint(subject, seed, /*uses_cache=*/true));
     for (std::uint64_t seed = end; seed-- > first;) {
       EXPECT_EQ(fingerprint(subject, seed, /*uses_cache=*/false), forwards[seed - first])
-          << "seed " << seed << " of " << subject.file_text(plan::trial_text(trial(subject, seed)));
+          << "seed " << seed << " of "
+          << subject.file_text(plan::trial_text(trial(subject, seed))).plain;
     }
   }
 

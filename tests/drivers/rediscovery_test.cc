@@ -28,7 +28,8 @@ void expect_rediscovery(const std::string& name, const std::string& group,
 
   const Example shrunk =
       shrink(subject, result.examples.lower_bound(group)->second, [] { return false; });
-  std::cout << "found in run " << result.totals.runs << ": " << subject.file_text(shrunk.trial);
+  std::cout << "found in run " << result.totals.runs << ": "
+            << subject.file_text(shrunk.trial).plain;
   EXPECT_EQ(shrunk.finding.slug(), group);
   EXPECT_EQ(subject.parse(shrunk.trial).value().faults.empty(), !needs_fault);
 }

@@ -105,6 +105,10 @@ void add_differences(const TextByName& before, const TextByName& now,
   for (const std::string& name : names) {
     const std::string was = text_in(before, name), is = text_in(now, name);
     if (was == is) continue;
+    if (name.find(".env.") != name.npos) {
+      differences.push_back(name + ": changed");  // No report has the values of "env".
+      continue;
+    }
     differences.push_back(fmt::format("{}: {} -> {}", name, report::shortened(was, kLongestValue),
                                       report::shortened(is, kLongestValue)));
   }

@@ -46,7 +46,7 @@ void run_trial(const plan::Subject& subject, std::uint64_t number, Outcome& outc
   const auto found = engine::classify(scenario, run.history(), result);
   const std::string group = found.empty() ? "retry_progress.h" : found.front().slug();
   outcome.violations.push_back(
-      {number, *bug, "// " + group + "\n" + subject.file_text(plan::trial_text(scenario))});
+      {number, *bug, "// " + group + "\n" + subject.file_text(plan::trial_text(scenario)).plain});
 }
 
 }  // namespace

@@ -130,7 +130,7 @@ std::string random_scenario(std::uint64_t seed, const std::optional<std::string>
   const auto& subject = std::get<plan::Subject>(parsed);
   const auto scenario = subject.scenario_of(random_trial(subject, filter, seed, 1));
   if (!scenario) throw std::logic_error("the trial is invalid\n" + setup);
-  return subject.file_text(plan::trial_text(*scenario));
+  return subject.file_text(plan::trial_text(*scenario)).plain;
 }
 
 }  // namespace holdfast::random

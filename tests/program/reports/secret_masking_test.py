@@ -281,3 +281,49 @@ def test_copies_of_a_lock_file_have_no_value_of_env_and_still_replay(value):
     results = [holdfast("test", finding, status=1), holdfast("run --allow-exec", finding, status=1)]
     assert found.bugs and all(one.bugs == found.bugs for one in results)
     assert_nothing_shows("zq.xj", found, *results)
+
+
+@pytest.mark.parametrize("separator", ["-", " "])
+@pytest.mark.parametrize("wrapped", ["textwrap.fill(key, 14, subsequent_indent='  ')", "base64.encodebytes(key.encode()).decode()"])
+def test_secret_that_a_driver_wraps_is_masked(wrapped, separator):
+    secret = separator.join(["zqaxj"] * 12)
+    os.environ.update(TENANT_KEY=secret, HOLDFAST_PASS_ENV="TENANT_KEY")
+    write("lock.py", f"import base64, os, textwrap\nkey = os.environ['TENANT_KEY']\nraise RuntimeError('no key ' + {wrapped})")
+    write("lock.json", LOCK_FILE)
+    assert re.search(r"no key \*\*\*", holdfast("test lock.json", status=3).text)
+
+
+def test_name_of_the_working_folder_is_masked_outside_its_paths():
+    name = "myproject"
+    os.mkdir(name)
+    os.chdir(name)
+    os.environ.update(PW=name, HOLDFAST_PASS_ENV="PW")
+    write("lock.py", f"raise RuntimeError('app/{name} at {name}@db.example from ' + __file__)")
+    write("lock.json", LOCK_FILE)
+    assert f"app/***PW*** at ***PW***@db.example from {Path.cwd()}/" in holdfast("test lock.json", status=3).text
+
+
+@pytest.mark.fixes(False)
+def test_env_of_the_set_option_replays():
+    write("lock.py", "import os\nassert os.environ['TENANT'] == 'another'\n" + LOGS_IN)
+    write("lock.json", LOCK_FILE | {"lock": LOCK_FILE["lock"] | {"env": {"TENANT": "zqaxj-zqbxj"}}})
+    found = holdfast("test lock.json --jobs=1 --fail-fast --set", 'lock.env={"TENANT":"another"}', status=1)
+    printed = shlex.split(re.search(r"holdfast (test lock.findings/.*)", found.output)[1])
+    assert found.bugs and holdfast(*printed, status=1).bugs == found.bugs
+
+
+def test_change_of_env_since_the_baseline_shows_no_value():
+    write("lock.json", CHEAP_FILE)
+    holdfast("test --update")
+    baseline = read_json("lock.baseline.json")
+    baseline["settings"]["lock.env.TENANT"] = "zqaxj"
+    write("lock.baseline.json", baseline)
+    result = holdfast("test --row pause")
+    assert "lock.env.TENANT: changed" in result.text
+    assert_nothing_shows("zq.xj", result, inputs=["lock.baseline.json"])
+
+
+def test_password_of_a_url_in_env_is_masked_once_it_is_decoded():
+    write("lock.py", "import os, redis\nraise RuntimeError(redis.from_url(os.environ['URL']).connection_pool.connection_kwargs)")
+    write("lock.json", LOCK_FILE | {"lock": LOCK_FILE["lock"] | {"env": {"URL": "redis://app:zqaxj%40zqbxj@{n1.host}"}}})
+    assert "'password': '***'" in holdfast("test lock.json", status=3).text

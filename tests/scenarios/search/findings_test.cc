@@ -65,11 +65,11 @@ TEST(Findings, ReproduceEvenWithoutTimeToShrink) {
   EXPECT_TRUE(findings.front().finding.is_bug());
   for (const ExplainedExample& example : findings) {
     EXPECT_FALSE(example.complete);
-    const auto model = std::get<Scenario>(model::parse_text(example.text, "finding.json"));
+    const auto model = std::get<Scenario>(model::parse_text(example.text.masked, "finding.json"));
     if (example.finding.check == check::Check::slow_handover) continue;  // Only on request.
     EXPECT_EQ(simulated::SimRun(model).run(model.seeds)[example.finding.check].state,
               check::State::violated)
-        << example.text;
+        << example.text.masked;
   }
 }
 

@@ -38,7 +38,7 @@ void expect_small_bug(const plan::Subject& subject) {
 
 void expect_no_bug(const plan::Subject& subject, std::uint64_t runs) {
   const auto bug = first_bug(subject, runs);
-  if (bug) FAIL() << bug->finding.slug() << "\n" << subject.file_text(bug->trial);
+  if (bug) FAIL() << bug->finding.slug() << "\n" << subject.file_text(bug->trial).plain;
 }
 
 std::string renewal(const std::string& every, const std::string& ttl = "$lease_ms") {
