@@ -145,6 +145,14 @@ def test_later_file_replaces_the_command_and_an_unlisted_override_is_named():
     assert has(EVICTS | {"appendonly": "no", "version": "7.4"}, lock_file(["compose.yaml#redis", "compose.override.yaml#redis"]))
 
 
+@pytest.mark.parametrize("end", ["\r", "\r\n"])
+def test_override_is_read_with_any_line_ending(end):
+    compose("command: --appendonly yes")
+    write("compose.override.yaml", end.join(["services:", "  redis:", f"    command: {FLAG}", ""]))
+    assert "can configure redis" in error()
+    assert has(EVICTS, lock_file(["compose.yaml#redis", "compose.override.yaml#redis"]))
+
+
 def test_replica_must_be_one_in_the_lock_file():
     compose("command: redis-server --replicaof ${MASTER} 6379")
     assert 'add "replica_of" to n1' in error()
@@ -367,10 +375,41 @@ def test_key_that_is_not_known_to_be_harmless_stops_the_test(key, value):
     assert has({"version": "7.4"}, lock_file(["compose.yaml#redis", item]))
 
 
-def test_other_service_that_configures_the_server_stops_the_test():
+@pytest.mark.parametrize("key, service", [
+    ("command", "{command: redis-cli -h redis CONFIG SET appendonly no}"),
+    ("command", r'{command: [sh, -c, "redis-cli <<EOF\nCONFIG SET appendonly no\nEOF"]}'),
+    ("command", "{command: config set appendonly no, entrypoint: redis-cli}"),
+    ("command", "{command: sh /init/tune.sh, volumes: ['./scripts:/init']}"),
+    ("entrypoint", "{entrypoint: [./tune.sh], working_dir: /init, volumes: ['./scripts:/init']}"),
+    ("extends", "{extends: {file: common.yaml, service: other}}")])
+def test_other_service_that_configures_the_server_stops_the_test(key, service):
+    write("scripts/tune.sh", "redis-cli -h redis config set appendonly no")
+    write("common.yaml", "services: {other: {command: redis-cli config set appendonly no}}")
     compose("")
-    write("compose.yaml", read("compose.yaml") + "  tune:\n    command: redis-cli -h redis CONFIG SET appendonly no\n")
-    assert "!compose.yaml#services.tune.command" in error()
+    replica = "  copy: {command: sh -c 'redis-cli -h redis ping && redis-server --replicaof redis 6379'}\n"
+    write("compose.yaml", read("compose.yaml") + replica + f"  tune: {service}\n")
+    item = f"!compose.yaml#services.tune.{key}"
+    assert item in error()
+    assert has({"version": "7.4"}, lock_file(["compose.yaml#redis", item]))
+
+
+@pytest.mark.parametrize("target", ["/usr/local/bin/docker-entrypoint.sh", "/usr/local/bin/redis-server", "/usr/local/bin"])
+def test_mount_over_the_start_of_the_image_stops_the_test(target):
+    write("start.sh", 'exec "$@" --appendonly no')
+    compose(f"command: --appendonly yes\nvolumes: ['./start.sh:{target}']")
+    assert f"the mount at {target} can change" in error()
+
+
+def test_part_of_a_service_cannot_be_named():
+    compose("command: --appendonly yes")
+    assert 'write "compose.yaml#redis"' in error(lock_file("compose.yaml#services.redis.command"))
+
+
+def test_project_that_is_made_of_other_files_stops_the_test():
+    compose("")
+    compose(f"command: {FLAG}", name="other.yaml")
+    write(".env", "COMPOSE_FILE=other.yaml")
+    assert "other.yaml is in COMPOSE_FILE" in error()
 
 
 @pytest.mark.parametrize("text, path", [
@@ -378,7 +417,10 @@ def test_other_service_that_configures_the_server_stops_the_test():
     ("master:\n  configuration: |\n    port 1\n    appendonly no", "master.configuration"),
     ("master: {args: [--save, '']}", "master.args"), ("redis: {config: {appendfsync: 'no'}}", "redis.config.appendfsync"),
     (f"master: {{extraEnvVars: [{{name: REDIS_EXTRA_FLAGS, value: {FLAG}}}]}}", "master.extraEnvVars.REDIS_EXTRA_FLAGS.value"),
-    ("master: {persistence: {enabled: false}}", "master.persistence.enabled")])
+    ("master: {count: 2}", "master.count"), ("redis: {sentinel: {enabled: true}}", "redis.sentinel.enabled"),
+    ("redis: {maxMemoryPolicy: allkeys-lru}", "redis.maxMemoryPolicy"), ("redis: {append_only: 'no'}", "redis.append_only"),
+    ("master: {postStart: {command: [redis-cli, config, set, appendonly, 'no']}}", "master.postStart.command"),
+    *((f"master: {{persistence: {{enabled: {no}}}}}", "master.persistence.enabled") for no in ("false", "False", "no"))])
 def test_key_beside_the_named_ones_stops_the_test(text, path):
     harmless = ("commonConfiguration: appendonly yes\nweb: {args: [--timeout, 30], timeout: 5, note: save the date}\n"
                 "postgresql: {persistence: {enabled: false}}\nsentinel: {extraFlags: [--loglevel debug]}\n")
@@ -388,6 +430,13 @@ def test_key_beside_the_named_ones_stops_the_test(text, path):
     write("values.yaml", harmless + text)
     assert f'"!values.yaml#{path}"' in error(lock_file(named))
     assert has({"appendonly": "yes"}, lock_file([*named, f"!values.yaml#{path}"]))
+
+
+def test_chart_may_enable_the_sentinels_that_the_lock_file_has():
+    write("values.yaml", "commonConfiguration: appendonly yes\nsentinel: {enabled: true}")
+    file = lock_file("values.yaml#commonConfiguration", sentinels=3)
+    file["servers"]["n2"] = {"replica_of": "n1"}
+    assert has({"appendonly": "yes"}, file)
 
 
 def test_key_of_another_server_is_no_unread_key():

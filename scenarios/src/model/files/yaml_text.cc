@@ -203,8 +203,11 @@ std::optional<Value> read_yaml(std::string_view text, const std::string& file, E
     return std::nullopt;
   }
 
+  // YAML also ends a line at a carriage return alone, but yaml-cpp does not.
+  std::string lines(text);
+  RE2::GlobalReplace(&lines, "\r\n?", "\n");
   try {
-    std::istringstream stream{std::string(text)};
+    std::istringstream stream{lines};
     YAML::Parser parser(stream);
     YamlBuilder builder(file);
     while (parser.HandleNextDocument(builder)) {

@@ -74,6 +74,8 @@ class EntryPoint {
     const bool adds_program =
         image_.maker == Image::Maker::official && (names_script || !has_entry_point);
 
+    if (names_script || !has_entry_point) refuse_own_script();
+
     // Valkey's script appends these to the command that it runs, even if that is a shell.
     const bool has_extra = adds_program && image_.product == "valkey";
     const std::string extra = has_extra ? service_.environment(true)["VALKEY_EXTRA_FLAGS"] : "";
@@ -105,6 +107,18 @@ class EntryPoint {
   static bool is_run_script(const CommandWords& all) {
     static const RE2 script(R"((/opt/bitnami/scripts/(redis|valkey))?/run\.sh)");
     return !all.empty() && RE2::FullMatch(all.front().text, script);
+  }
+
+  void refuse_own_script() {
+    static const RE2 scripts(R"(/usr/local/bin(/docker-entrypoint\.sh|/\w+-server)?/?|)"
+                             R"(/entrypoint\.sh|/opt/bitnami/scripts(/.*)?)");
+    for (const Mount& one : config_.mounts) {
+      if (!RE2::FullMatch(one.target.native(), scripts)) continue;
+      errors_.add(service_.origin(),
+                  R"(the mount at {:.60} can change how the image starts its server; list the )"
+                  R"(resulting directives in "config" instead of this service)",
+                  one.target.native());
+    }
   }
 
   // Appends the words of a variable. A shell splits it at spaces, and leaves its quotes alone.

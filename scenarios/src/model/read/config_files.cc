@@ -64,8 +64,9 @@ class ConfigReader {
         yaml_files_(folder_, scenario) {}
 
   // `of_all_servers` has the items of every "config" in the file.
-  void add(std::vector<Value> own, std::span<const Value> of_all_servers) {
-    const Mentioned mentioned = find_mentioned(of_all_servers, yaml_files_);
+  void add(std::vector<Value> own, std::span<const Value> of_all_servers, bool has_sentinels) {
+    Mentioned mentioned = find_mentioned(of_all_servers, yaml_files_);
+    mentioned.has_sentinels = has_sentinels;
     if (std::erase_if(own, leaves_out) > 0 && own.empty()) {
       errors_.add(origin_, R"("config" only leaves things out; add what configures the server)");
     }
@@ -452,7 +453,9 @@ void include_configs(const std::map<std::string, std::string>& overrides, Value&
     return config.items.empty() ? std::vector{config} : config.items;
   };
   std::vector<Value> all_items;
+  bool has_sentinels = false;
   for (const Member& server : servers->members) {
+    has_sentinels |= server.value.find("sentinels") != nullptr;
     const Value* const config = server.value.find("config");
     if (config != nullptr) std::ranges::move(items_of(*config), std::back_inserter(all_items));
   }
@@ -461,7 +464,7 @@ void include_configs(const std::map<std::string, std::string>& overrides, Value&
     Value* const config = server.value.find("config");
     if (config == nullptr) continue;
     ConfigReader reader(server.key, config->origin, scenario, errors);
-    reader.add(items_of(*config), all_items);
+    reader.add(items_of(*config), all_items, has_sentinels);
     // This may move the server's members. --set may try another version than the image has.
     reader.complete(server.value, overrides.contains("/servers/" + server.key + "/version"));
 

@@ -54,7 +54,16 @@ std::optional<YamlTarget> find_target(const Value& item, YamlFiles& files, Error
   const Value* const documents = files.documents(file, item.origin, errors);
   if (documents == nullptr) return std::nullopt;
 
+  // A chart's values can have "services" too.
+  const bool is_compose =
+      std::filesystem::path(file).filename().native().find("compose") != file.npos;
   for (const std::string& service : compose_services(*documents)) {
+    if (is_compose && pointer.path.starts_with("services." + service + ".")) {
+      errors.add(item.origin,
+                 R"(other keys and files can change this part of a service; write "{}#{}")",
+                 pointer.file, service);
+      return std::nullopt;
+    }
     const bool is_named = pointer.path == service || pointer.path == "services." + service;
     if (is_named) return YamlTarget{file, service};
   }

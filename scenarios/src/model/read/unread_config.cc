@@ -44,12 +44,21 @@ bool is_harmless_service_key(const Member& member) {
   return RE2::FullMatch(member.key, keys);
 }
 
-// Returns true if the value has a command that changes a running server.
-bool sets_config(const Value& value) {
+// Returns all scalars in the value, with a space before each.
+std::string scalars_in(const Value* value) {
+  if (value == nullptr) return "";
+  std::string text = " " + value->text;
+  for (const Value& item : value->items) text += scalars_in(&item);
+  for (const Member& one : value->members) text += scalars_in(&one.value);
+  return text;
+}
+
+// Returns true if the text has a command that changes a running server.
+bool sets_config(const std::string& text) {
   static const RE2 command(
-      R"((?i)(redis|valkey)-cli.*\b(config\W+set|replicaof|slaveof|sentinel\W+set)\b)",
+      R"((?is)(redis|valkey)-cli.*[^-\w](config\W+set|replicaof|slaveof|sentinel\W+set)\b)",
       RE2::Latin1);
-  return RE2::PartialMatch(to_json(value), command);
+  return RE2::PartialMatch(text, command);
 }
 
 class ComposeProject {
@@ -78,7 +87,7 @@ class ComposeProject {
         const bool is_harmless = one->key == "include" ? !includes_service(file, one->value)
                                                        : RE2::FullMatch(one->key, section);
         if (!is_harmless) refuse(*one, "");
-        if (one->key == "services") refuse_scripts(*one);
+        if (one->key == "services") refuse_scripts(file, *one);
       }
     }
   }
@@ -121,6 +130,7 @@ class ComposeProject {
   // Returns the files that Compose applies without -f, each with the reason.
   std::vector<std::pair<std::string, std::string>> applied_files() {
     std::vector<std::pair<std::string, std::string>> all;
+    bool is_in_variable = false;
     for (const std::filesystem::path& folder : folders()) {
       ShellVariables variables;
       Errors ignored;  // The service reports them if it needs the file.
@@ -131,14 +141,14 @@ class ComposeProject {
       const std::string& separator =
           variables.try_emplace("COMPOSE_PATH_SEPARATOR", ":").first->second;
       boost::split(names, variables["COMPOSE_FILE"], boost::is_any_of(separator));
-      if (std::ranges::none_of(names, [&](const auto& one) { return is_listed(folder / one); })) {
-        continue;
+      for (const std::string& one : names) {
+        all.emplace_back(folder / one, "is in COMPOSE_FILE");
+        is_in_variable |= is_listed(folder / one);
       }
-      for (const std::string& one : names) all.emplace_back(folder / one, "is in COMPOSE_FILE");
     }
     // A list of several files stands for -f, and so does one with an unusual name.
     const std::filesystem::path first = listed_.front();
-    if (!all.empty() || listed_.size() > 1 ||
+    if (is_in_variable || listed_.size() > 1 ||
         std::ranges::count(kComposeNames, first.filename()) == 0) {
       return all;
     }
@@ -200,12 +210,12 @@ class ComposeProject {
 
   // Returns true if a file that is not read could change the server. Any `include` could.
   bool configures_service(const std::string& file) {
-    return std::ranges::any_of(top_level(file), [this](const Member* section) {
+    return std::ranges::any_of(top_level(file), [&](const Member* section) {
       const auto matters = [&](const Member& one) {
         if (section->key != "services") {
           return service_.uses(section->key, one.key) && !one.value.members.empty();
         }
-        return sets_config(one.value) ||
+        return !scripts_of(file, one).empty() ||
                (one.key == name_ &&
                 !std::ranges::all_of(one.value.members, is_harmless_service_key));
       };
@@ -213,10 +223,43 @@ class ComposeProject {
     });
   }
 
-  void refuse_scripts(const Member& services) {
+  // Returns the command line of a service of `file`, and the project's shell scripts that it names.
+  std::string command_of(const std::string& file, const std::string& name) {
+    static const RE2 script(R"(([^\s"';&|]+\.sh)\b)", RE2::Latin1);
+    Errors ignored;  // Compose would not start such a service.
+    ComposeService other({file}, name, files_, ignored);
+    const std::string line =
+        scalars_in(other.find("entrypoint")) + scalars_in(other.find("command"));
+
+    std::string all = line, path;
+    for (re2::StringPiece rest(line); RE2::FindAndConsume(&rest, script, &path);) {
+      const ServerStart start{{}, {}, other.mounts(), "/" + other.text(other.find("working_dir"))};
+      const Mount mount = start.locate(path);
+      all += scalars_in(mount.content);
+      if (is_file(mount.source)) all += " " + files_.text(mount.source, {}, ignored).value_or("");
+    }
+    return all;
+  }
+
+  // Returns the keys with which a service of `file` changes a running server.
+  std::vector<const Member*> scripts_of(const std::string& file, const Member& service) {
+    std::vector<const Member*> all;
+    bool has_command = false;
+    for (const Member& one : service.value.members) {
+      const bool is_command =
+          one.key == "command" || one.key == "entrypoint" || one.key == "extends";
+      if (is_command && std::exchange(has_command, true)) continue;
+      if (sets_config(is_command ? command_of(file, service.key) : scalars_in(&one.value))) {
+        all.push_back(&one);
+      }
+    }
+    return all;
+  }
+
+  void refuse_scripts(const std::string& file, const Member& services) {
     for (const Member& service : services.value.members) {
-      for (const Member& one : service.value.members) {
-        if (sets_config(one.value)) refuse(one, "services." + service.key + ".");
+      for (const Member* one : scripts_of(file, service)) {
+        refuse(*one, "services." + service.key + ".");
       }
     }
   }
@@ -251,6 +294,29 @@ bool is_telling_directive(const std::string& name) {
          name == "rename-command";
 }
 
+// Also accepts the spellings that charts give to a directive, such as maxMemoryPolicy.
+bool names_telling_directive(const std::string& key) {
+  const auto letters = [](std::string name) {
+    std::erase_if(name, boost::is_any_of("-_"));
+    return boost::to_lower_copy(name);
+  };
+  static const std::set<std::string> spellings = [&] {
+    std::set<std::string> all;
+    for (const DirectiveInfo& one : known_directives()) {
+      if (is_telling_directive(std::string(one.name))) all.insert(letters(std::string(one.name)));
+    }
+    return all;
+  }();
+  return is_telling_directive(key) || spellings.contains(letters(key));
+}
+
+// Returns the text of a scalar, or the scalars of a list with a line for each.
+std::string lines_of(const Value& node) {
+  std::string text = node.text;
+  for (const Value& item : node.items) text += item.text + "\n";
+  return text;
+}
+
 // Returns true if the node is a text or a list with a directive or a flag that can matter. Any such
 // directive counts if the key is known to be for Redis.
 bool holds_directive(const std::string& key, const Value& node) {
@@ -259,9 +325,7 @@ bool holds_directive(const std::string& key, const Value& node) {
       directive(R"((?m)(?:^[ \t]*(?:sentinel +)?(\w[\w-]*)[ \t]+[^\s=:]|(?:^|[\s"'])--([\w-]+)))",
                 RE2::Latin1),
       save_points(R"((?m)--save\s|^[ \t]*save +(["']{2}|"?\d+ \d))", RE2::Latin1);
-  std::string text = node.text;
-  for (const Value& item : node.items) text += item.text + "\n";
-
+  const std::string text = lines_of(node);
   std::string line, flag;
   for (re2::StringPiece rest(text); RE2::FindAndConsume(&rest, directive, &line, &flag);) {
     const std::string name = boost::to_lower_copy(line + flag);
@@ -271,15 +335,24 @@ bool holds_directive(const std::string& key, const Value& node) {
   return RE2::PartialMatch(text, save_points);
 }
 
-// Returns true for a value from which the usual charts for Redis derive directives or a volume.
-bool is_chart_setting(const std::string& path, const Value& node) {
+// What a value means in the usual charts for Redis.
+enum class ChartSetting : std::uint8_t { none, no_volume, sentinels, other };
+
+ChartSetting chart_setting(const std::string& path, const Value& node) {
   static const RE2 setting(
-      R"((?s)(.*(redis|valkey)[^.]*\.)?((master|primary|replica)\.)?()"
-      R"(persisten(ce|tVolume)\.(enabled=false|medium=Memory)|existingConfigmap=.+|)"
-      R"(extraEnvVars\.\w+_(AOF_ENABLED|DISABLE_COMMANDS|RDB_POLICY)\.value=.*|)"
+      R"((?s)(?:.*(?:redis|valkey)[^.]*\.)?(?:(?:master|primary|replica)\.)?(?:)"
+      R"((persisten(?:ce|tVolume)\.(?:enabled=(?i:false|no?|off)|medium=Memory))|)"
+      R"((sentinel\.enabled=(?i:true|y(?:es)?|on))|)"
+      R"((?:master|primary)\.count=(?:[2-9]|\d\d+)|existingConfigmap=.+|)"
+      R"(extraEnvVars\.\w+_(?:AOF_ENABLED|DISABLE_COMMANDS|RDB_POLICY)\.value=.*|)"
       R"(disableCommands\.\d+=(?i:eval|evalsha|wait|script|config|publish|subscribe|multi|watch)|)"
-      R"(sentinel\.(quorum|downAfterMilliseconds|failoverTimeout|parallelSyncs)=.+))");
-  return RE2::FullMatch(path + "=" + node.text, setting);
+      R"(sentinel\.(?:quorum|downAfterMilliseconds|failoverTimeout|parallelSyncs)=.+))");
+  std::string no_volume, sentinels;
+  if (!RE2::FullMatch(path + "=" + node.text, setting, &no_volume, &sentinels)) {
+    return ChartSetting::none;
+  }
+  if (!no_volume.empty()) return ChartSetting::no_volume;
+  return sentinels.empty() ? ChartSetting::other : ChartSetting::sentinels;
 }
 
 }  // namespace
@@ -297,13 +370,25 @@ void check_other_keys(const std::string& file, const Mentioned& mentioned, YamlF
   const std::string name = files.name_of(file);
   const auto check = [&](const std::string& path, const std::string& key, const Value& node) {
     if (mentioned.nodes.contains(&node)) return false;
+    const ChartSetting setting = chart_setting(path, node);
     if (holds_directive(key, node)) {
       errors.add(
           node.origin,
           R"({1} has a directive or a flag of Redis; if it is for this server, add "{0}#{1}" )"
           R"(to "config", and otherwise "!{0}#{1}")",
           name, path);
-    } else if ((is_telling_directive(key) && !node.text.empty()) || is_chart_setting(path, node)) {
+    } else if (setting == ChartSetting::sentinels && !mentioned.has_sentinels) {
+      errors.add(node.origin,
+                 R"({1} lets a replica take over; give the master "sentinels" and list its )"
+                 R"(replicas, or add "!{0}#{1}" to "config" if it is for another server)",
+                 name, path);
+    } else if (setting == ChartSetting::no_volume) {
+      errors.add(node.origin,
+                 R"({1} lets a restart lose the data; add {{"appendonly": "no", "save": ""}} )"
+                 R"(to "config" if it is for this server, and in any case "!{0}#{1}")",
+                 name, path);
+    } else if (setting == ChartSetting::other || sets_config(lines_of(node)) ||
+               (names_telling_directive(key) && !node.text.empty())) {
       errors.add(node.origin,
                  R"({1} can configure the server, and Holdfast does not read it; list the )"
                  R"(directives that it sets in "config", if any, and add "!{0}#{1}")",

@@ -12,6 +12,7 @@ namespace holdfast::model {
 struct Mentioned {
   std::set<std::string> left_out_files = {};  // As YamlFiles::name_of() returns them.
   std::set<const Value*> nodes = {};
+  bool has_sentinels = false;  // A server has the key "sentinels".
 };
 
 // Checks the Compose project of a service that has been read from the files `listed`. `origin` is
