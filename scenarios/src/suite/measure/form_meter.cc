@@ -403,7 +403,10 @@ std::vector<Duration> FormMeter::recovery_sizes(const Experiment& experiment) co
 // -- Luck
 
 std::uint64_t FormMeter::seeds_for(const Experiment& experiment) const {
-  if ((experiment.onset.phase & (kAfterRace | kDuringFsync)) != 0) return kSeedsOfRace;
+  // A client that resumes may handle its open connection or its timeout first.
+  const Phases at_resume = row().id == Row::pause && stage().timeout ? kBeforeAcquire : Phases();
+  const Phases races = kAfterRace | kDuringFsync | at_resume;
+  if ((experiment.onset.phase & races) != 0) return kSeedsOfRace;
   return may_elect(experiment) ? kSeedsOfElection : 1;
 }
 
