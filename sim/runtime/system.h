@@ -18,6 +18,15 @@ inline constexpr const char* kNotSimulated =
 // Throws an error that names `feature` and ends with kNotSimulated.
 [[noreturn]] void reject(const std::string& feature);
 
+// A shared file or folder that the program has tried to create exclusively.
+struct ExclusivePath {
+  bool is_foreign = true;  // It has existed at each attempt.
+  bool was_awaited = false;
+  // The time of the latest attempt, and Network::actions() at that time.
+  Nanos tried_at = kNever;
+  std::uint64_t actions = 0;
+};
+
 // A timer of the program.
 struct Timer {
   Descriptor counter;  // The kernel knows a timerfd as this eventfd.
@@ -64,9 +73,7 @@ struct System {
   std::string host_name;
   // Its locks on files exclude only its own processes, as if each machine had its own disk.
   bool has_own_file_locks = false;
-  // The shared files and folders that the program has tried to create exclusively, each with
-  // whether it existed at the first attempt.
-  std::map<std::string, bool> exclusive_paths;
+  std::map<std::string, ExclusivePath> exclusive_paths;
   int sockets_left = 0;  // At 0, a thread waits when it creates an Internet socket.
   pid_t last_id = 0;
   std::uint64_t last_ticket = 0;
