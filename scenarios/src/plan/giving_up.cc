@@ -12,7 +12,7 @@ using model::Step;
 
 // A call that counts its attempts gives up within this many, and one that has a deadline within
 // this time. Both are far beyond the usual settings, and cost a driver a few seconds.
-constexpr std::int64_t kMostAttempts = 1'200, kMostBusyJobs = 400;
+constexpr std::int64_t kMostPolls = 7'000, kMostRetries = 1'200, kMostBusyJobs = 400;
 constexpr Ms kLongestDeadline = std::chrono::hours(2);
 
 // B calls once, while A does its first job.
@@ -49,16 +49,19 @@ std::optional<Duration> time_between_attempts(const Subject& subject, const Tria
   return Duration(watched) / attempts;
 }
 
-// A has a backlog of jobs, so the lock is hardly ever free.
+// A has a backlog of jobs. The lock is free for one round trip between two of them, so only a fast
+// network keeps all of B's polls out of those gaps.
 Trial with_backlog(const TrialParts& parts, Faults faults, Duration between_attempts) {
   const Ms job = parts.percent(90);
-  const Duration length = std::min<Duration>(kMostAttempts * between_attempts, kLongestDeadline);
+  const std::int64_t attempts = faults.empty() ? kMostPolls : kMostRetries;
+  const Duration length = std::min<Duration>(attempts * between_attempts, kLongestDeadline);
   const int jobs = static_cast<int>(std::clamp<std::int64_t>(length / job + 1, 2, kMostBusyJobs));
   model::ClientSpec busy = parts.holder(90);
   busy.steps = {{.kind = Step::Kind::repeat, .times = jobs, .steps = busy.steps}};
 
   Workload load = parts.workload({busy, single_caller(parts, jobs * job)}, jobs * job);
   load.makes_every_poll = true;
+  load.has_fast_network = faults.empty();
   for (model::FaultSpec& one : faults) one.duration = jobs * job;
   return {std::move(load), std::move(faults)};
 }

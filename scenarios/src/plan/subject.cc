@@ -322,6 +322,7 @@ std::optional<model::Scenario> Subject::scenario_of(const Trial& trial) const {
     auto made = with_workload(scenario, load.clients, trial.faults, Ms(load.until_ms));
     if (made) made->shortcuts = shortcuts;
     if (made && load.makes_every_poll) made->shortcuts.sleeping_waiters.reset();
+    if (made && load.has_fast_network) made->latency = {model::kFastLatency, model::kFastLatency};
     return made;
   }
   model::Scenario loaded = scenario;
@@ -354,7 +355,10 @@ std::optional<model::Scenario> Subject::parse(const std::string& trial) const {
 
 FileText Subject::file_text(const std::string& trial, const std::string& keys) const {
   Json document = Json::parse(setup);
-  document.update(Json::parse(trial));
+  Json own = Json::parse(trial);
+  if (own.contains("network")) document["network"].update(own["network"]);
+  own.erase("network");
+  document.update(own);
   document.update(Json::parse(keys));
   return {model::format_json(document) + "\n",
           model::format_json(report::masked_json(document, report::EnvValues::masked)) + "\n"};

@@ -23,6 +23,7 @@ struct Workload {
   std::int64_t active_ms = 0;          // About how long the clients run without faults.
   std::int64_t until_ms = 0;           // The time limit of the run. It may overflow a Duration.
   bool makes_every_poll = false;       // No waiter sleeps, whatever Subject::shortcuts says.
+  bool has_fast_network = false;       // Each message takes model::kFastLatency.
 };
 
 // Durations are drawn in whole milliseconds.

@@ -16,6 +16,8 @@
 #include "scenarios/src/model/files/user_text.h"
 #include "scenarios/src/model/json/document.h"
 #include "scenarios/src/model/read/parse.h"
+#include "scenarios/src/model/text/duration.h"
+#include "scenarios/src/model/write/write.h"
 #include "scenarios/src/search/anchors.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -24,7 +26,13 @@ namespace {
 
 // Returns the scenario of the finding's clients and faults, if the subject's lock supports them.
 std::optional<model::Scenario> with_current_lock(const plan::Subject& subject, model::Value saved) {
-  constexpr std::array kTrialKeys{"clients", "faults", "until", "abort_on_loss", "load"};
+  constexpr std::array kTrialKeys{"clients", "faults", "until", "abort_on_loss", "load", "network"};
+  if (model::Value* const network = saved.find("network")) {
+    std::erase_if(network->members, [](const model::Member& member) {
+      const model::Value* const p99 = member.key == "latency" ? member.value.find("p99") : nullptr;
+      return p99 == nullptr || p99->text != model::duration_literal(model::kFastLatency);
+    });
+  }
   std::erase_if(saved.members, [&](const model::Member& member) {
     return std::ranges::count(kTrialKeys, member.key) == 0 ||
            (member.key == "clients" && subject.scenario.application);

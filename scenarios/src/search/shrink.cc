@@ -549,7 +549,8 @@ class Shrinker {
     for (const auto& item : parent.items()) {
       const std::string& key = item.key();
       if (item.value().is_structured()) {
-        if (key != "clients") simplify(path / key);
+        if (key == "network") attempt(path, [&](Json& object) { object.erase(key); });
+        if (key != "clients" && key != "network") simplify(path / key);
         continue;
       }
 

@@ -1,5 +1,7 @@
 """A project's own wrapper: what it does when it gives up, and correct ones that are easy to accuse."""
 
+from pathlib import Path
+
 import pytest
 from harness.program import holdfast, write
 
@@ -67,9 +69,12 @@ def acquire(key, token):
 AFTER_ATTEMPTS, AFTER_AN_HOUR = "attempts == 100", "time.monotonic() > begin + 3600"
 
 
-@pytest.mark.parametrize("gives_up", [AFTER_ATTEMPTS, "time.monotonic() > begin + 90"])
-def test_wrapper_that_runs_the_job_after_a_long_wait_has_a_bug(gives_up):
-    assert "granted-without-quorum" in first_bugs(waiting(gives_up, True), NO_FAULT)[1]
+@pytest.mark.parametrize("gives_up, sleep", [(AFTER_ATTEMPTS, 0.7), ("time.monotonic() > begin + 90", 0.7),
+                                             pytest.param("attempts == 3000", 0.1, marks=pytest.mark.long)])
+def test_wrapper_that_runs_the_job_after_a_long_wait_has_a_bug(gives_up, sleep):
+    assert "granted-without-quorum" in first_bugs(waiting(gives_up, True, sleep=sleep), NO_FAULT)[1]
+    [finding] = Path("lock.findings").iterdir()
+    assert "granted-without-quorum" in " ".join(holdfast("test", finding, status=1).bugs)
 
 
 @pytest.mark.long
@@ -190,6 +195,25 @@ def acquire(key, token):
     return take(key, token)
 """
     run_test(code, "--row=no fault", status=0)
+
+
+def test_folder_that_each_job_creates_and_removes_is_no_lock():
+    code = """
+import shutil
+acquire, plain_hold, SCRATCH = take, hold, os.path.join(os.path.dirname(__file__), "scratch")
+
+@contextlib.contextmanager
+def hold(key):
+    with plain_hold(key) as got:
+        if got:
+            os.makedirs(SCRATCH, exist_ok=True)
+        try:
+            yield got
+        finally:
+            if got:
+                shutil.rmtree(SCRATCH, ignore_errors=True)
+"""
+    run_test(code, "--row=client crash", status=0)
 
 
 def test_slow_poll_is_measured():

@@ -445,8 +445,9 @@ std::map<std::string, std::string> all_overrides(const Scenario& scenario) {
 
 ParseResult parse_workload(Scenario base, std::string_view text) {
   static const ObjectKeys workload{
-      "", "a workload", {"abort_on_loss", "clients", "faults", "until"}, {"clients"}};
-  static const ObjectKeys only_faults{"", "a workload", {"faults", "until", "load"}, {"until"}};
+      "", "a workload", {"abort_on_loss", "clients", "faults", "network", "until"}, {"clients"}};
+  static const ObjectKeys only_faults{
+      "", "a workload", {"faults", "network", "until", "load"}, {"until"}};
   Errors errors;
   auto document = read_document(text, base.file, errors);
   if (!document) return errors.sorted();

@@ -31,7 +31,8 @@ ParseResult parse_text(std::string_view text, const std::string& file,
 std::map<std::string, std::string> all_overrides(const Scenario& scenario);
 
 // Returns `base` with other clients and faults. `text` is an object with the keys "clients" and,
-// optionally, "abort_on_loss", "faults" and "until". The result has no text and no warnings.
+// optionally, "abort_on_loss", "faults", "network" and "until". The result has no text and no
+// warnings.
 ParseResult parse_workload(Scenario base, std::string_view text);
 
 // Does the same for clients and faults that a program has built. Derives what the parser derives,

@@ -215,7 +215,9 @@ void read_servers(const Value& servers, Scenario& scenario, Errors& errors) {
 
 void read_network(const Value& network, Scenario& scenario, Errors& errors) {
   Fields fields(network, keys::network, errors);
-  scenario.replication_lag = read_distribution(fields, "replication_lag", LowerBound::zero);
+  if (fields.has("replication_lag")) {
+    scenario.replication_lag = read_distribution(fields, "replication_lag", LowerBound::zero);
+  }
   const auto is_master = [](const ServerSpec& server) { return server.replica_of.empty(); };
   if (scenario.replication_lag && std::ranges::all_of(scenario.servers, is_master)) {
     fields.error("replication_lag", "\"replication_lag\" needs a server with \"replica_of\"");

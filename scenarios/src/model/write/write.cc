@@ -243,6 +243,10 @@ Written write_workload(const Scenario& scenario) {
     if (promote != nullptr && promote->old_master_returns_after) ++i;
   }
 
+  if (scenario.latency.p99 == kFastLatency) {
+    workload["network"]["latency"] = {{"median", duration_literal(scenario.latency.median)},
+                                      {"p99", duration_literal(kFastLatency)}};
+  }
   workload["until"] = written_time(scenario.until);
   return workload;
 }

@@ -9,6 +9,9 @@
 
 namespace holdfast::model {
 
+// The only latency that a workload can have in place of the user's.
+inline constexpr Duration kFastLatency = std::chrono::microseconds(1);
+
 // Returns the object from which parse_workload() restores the scenario's clients, faults and time
 // limit. It always has the keys "clients", "faults" and "until".
 nlohmann::ordered_json write_workload(const Scenario& scenario);
