@@ -44,7 +44,7 @@ TEST(Findings, ExampleOfARestartNeedsTheRestart) {
   ASSERT_NE(restart, findings.end());
   const auto fix = std::ranges::find(restart->run.fixes, "AOF always", &report::TestedFix::name);
   ASSERT_NE(fix, restart->run.fixes.end());
-  EXPECT_EQ(fix->outcome, report::FixOutcome::prevents) << restart->text;
+  EXPECT_EQ(fix->outcome, report::FixOutcome::prevents) << restart->text.masked;
 }
 
 TEST(Findings, RedlockDoesNotPreventEviction) {
