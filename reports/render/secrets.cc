@@ -225,8 +225,9 @@ bool is_in_path(std::string_view text, std::string_view part) {
   return std::ranges::any_of(public_paths, [&](const fs::path& path) {
     if (word.starts_with('/')) {
       const std::size_t at = path.native().find(part);
-      if (at != word.npos && word.starts_with(path.native().substr(0, at + part.size())))
+      if (at != word.npos && word.starts_with(path.native().substr(0, at + part.size()))) {
         return true;
+      }
     }
     const fs::path folder = fs::is_directory(path, missing) ? path : path.parent_path();
     return path.lexically_proximate(here).native().find(part) != word.npos ||

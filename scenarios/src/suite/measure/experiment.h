@@ -162,8 +162,8 @@ struct Stage {
       std::max(Duration(check::kLongestRecovery),
                2 * find_server(subject.scenario, incidents.master)->monitor.failover_timeout)};
   // What a run costs besides its events. This limits the random pass to a few thousand of the
-  // cheapest runs, or to about a tenth of the runs of a test with a driver.
-  const std::int64_t work_of_run = subject.scenario.lock.driver() != nullptr ? 50'000 : 4'000;
+  // cheapest runs, or to less than a tenth of a test with a driver.
+  const std::int64_t work_of_run = subject.scenario.lock.driver() != nullptr ? 160'000 : 4'000;
   std::optional<Duration> timeout = {};  // When A gives up on a reply, if it does within a TTL.
   std::vector<std::string> keys = {};    // What a holder has on the servers.
 };
