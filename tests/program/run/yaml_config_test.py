@@ -410,6 +410,8 @@ def test_project_that_is_made_of_other_files_stops_the_test():
     compose(f"command: {FLAG}", name="other.yaml")
     write(".env", "COMPOSE_FILE=other.yaml")
     assert "other.yaml is in COMPOSE_FILE" in error()
+    compose(f"command: {FLAG}", name="resolved.yaml")
+    assert has(EVICTS, lock_file("resolved.yaml#redis"))
 
 
 @pytest.mark.parametrize("text, path", [

@@ -148,10 +148,8 @@ class ComposeProject {
     }
     // A list of several files stands for -f, and so does one with an unusual name.
     const std::filesystem::path first = listed_.front();
-    if (is_in_variable || listed_.size() > 1 ||
-        std::ranges::count(kComposeNames, first.filename()) == 0) {
-      return all;
-    }
+    if (is_in_variable) return all;
+    if (listed_.size() > 1 || std::ranges::count(kComposeNames, first.filename()) == 0) return {};
 
     bool is_preferred = true;
     for (const std::filesystem::path usual : kComposeNames) {
