@@ -107,7 +107,8 @@ def test_form_that_gets_worse_alone_has_its_change_and_its_run():
 
 @pytest.mark.fixes(False)
 def test_output_of_a_missed_requirement_has_the_line_of_the_error():
-    write("lock.json", {"servers": ONE_SERVER, "lock": driver("many_mistakes", watchdog=True, mistakes="") | {"ttl": "2s"},
-                        "work": "1s", "max_blocked": {"outage": "1ms"}})
+    # A lock that drops a late grant is blocked for longest by a hung server, in a run without an error.
+    lock = driver("many_mistakes", watchdog=True, mistakes="accepts-late-reply") | {"ttl": "2s"}
+    write("lock.json", {"servers": ONE_SERVER, "lock": lock, "work": "1s", "max_blocked": {"outage": "1ms"}})
     result = holdfast("test --row outage --jobs=1", status=1)
     assert re.search(r"(?s)\noutput .*Traceback.* A: redis.exceptions.\w+Error", result.output)
