@@ -8,7 +8,6 @@ tenfold input. That takes hours, so narrow it with --only.
 """
 
 import argparse
-import ctypes
 import dataclasses
 import itertools
 import json
@@ -19,12 +18,11 @@ import shlex
 import subprocess
 import sys
 import tempfile
-import time
 
-PR_SET_CHILD_SUBREAPER = 36
-POLL_SECONDS = 0.01
-POLLS_PER_MEMORY_SAMPLE = 50  # Reading the memory of a process slows it down.
+import process_cost
+
 POLLING_LOCK = pathlib.Path(__file__).resolve().parents[1] / "fixtures/locks/polling_lock.py"
+LONG_WAITER = pathlib.Path(__file__).resolve().with_name("long_waiter.py")
 RELEASE = json.dumps("if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end")
 DEPLOYMENTS = {
     "single": {"servers": {"n1": {}}},
@@ -60,6 +58,10 @@ def on_one_server(lock, **keys):
 def polling(waiter, ttl, retry, watchdog):
     return on_one_server(
         {"driver": str(POLLING_LOCK), "options": {"waiter": waiter}, "ttl": ttl, "retry": retry, "watchdog": watchdog})
+
+
+def waiting(seconds):
+    return on_one_server({"driver": str(LONG_WAITER), "env": {"WAIT_SECONDS": str(seconds)}})
 
 
 def deployed(deployment, lock, ttl=30, work=10, **keys):
@@ -98,6 +100,8 @@ CASES = [
     Case("java", starter="java", fix=(r"if \(token\.equals.*", f"redis.eval({RELEASE}, 1, key, token);")),
     Case("blocks-5s", file=polling("blocks", "5s", "100ms", True)),
     Case("blocks-30s", file=polling("blocks", "30s", "100ms", True), twin=("blocks-5s", 1.5)),
+    Case("waits-10s", file=waiting(10)),
+    Case("waits-120s", file=waiting(120), twin=("waits-10s", 1.3)),
     Case("queue", file=polling("queues", "2s", "200ms", False)),
     Case("stuck", file=polling("drops-out", "2s", "200ms", False), twin=("queue", 2)),
     Case("lettuce", file=on_one_server({"driver": "spring-integration", "ttl": "10s", "watchdog": True})),
@@ -120,51 +124,18 @@ def write_lock(program, case, folder):
         starter.write_text(fixed)
 
 
-def megabytes_below(pid):
-    """Returns the memory of the descendants of a process. Pages that they share count once."""
-    total = 0
-    for task in pathlib.Path(f"/proc/{pid}/task").glob("*"):
-        try:
-            for child in (task / "children").read_text().split():
-                total += megabytes_below(child)
-                size = re.search(r"Pss: +(\d+)", pathlib.Path(f"/proc/{child}/smaps_rollup").read_text())
-                total += int(size[1]) / 1024 if size else 0
-        except OSError:
-            pass  # The process has just ended.
-    return total
-
-
 def measure(program, case):
     """Returns the CPU seconds, and a text with the peak memory, the verdict and the counted work."""
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         write_lock(program, case, folder)
-        log = folder / "output.txt"
-        with open(log, "w") as output:
-            child = subprocess.Popen([program, *shlex.split(case.command), "--jobs=1"], cwd=folder, stdout=output,
-                                     stderr=subprocess.STDOUT, env=os.environ | {"HOLDFAST_COUNT_WORK": "1"})
+        cost = process_cost.measure([program, *shlex.split(case.command), "--jobs=1"], folder / "output.txt")
 
-        seconds = peak = 0
-        try:
-            for poll in itertools.count():
-                pid, status, usage = os.wait3(os.WNOHANG)
-                if pid == 0:
-                    if poll % POLLS_PER_MEMORY_SAMPLE == 0:
-                        peak = max(peak, megabytes_below(os.getpid()))
-                    time.sleep(POLL_SECONDS)
-                    continue
-                seconds += usage.ru_utime + usage.ru_stime
-                if pid == child.pid:
-                    child.returncode = os.waitstatus_to_exitcode(status)
-        except ChildProcessError:
-            pass  # The orphans have ended, too.
-
-        text = log.read_text()
-        if child.returncode == 2 and case.may_be_refused:
-            return seconds, "refused: " + text.strip().splitlines()[0]
-        if child.returncode not in (0, 1):
-            sys.exit(f"{case.name}: {program} exited with {child.returncode}:\n{text}")
-        return seconds, f"{peak:6.0f} MB  " + "; ".join(re.findall(r"^(?:passed|failed|work):.*", text, re.M))
+    if cost.status == 2 and case.may_be_refused:
+        return cost.seconds, "refused: " + cost.output.strip().splitlines()[0]
+    if cost.status not in (0, 1):
+        sys.exit(f"{case.name}: {program} exited with {cost.status}:\n{cost.output}")
+    return cost.seconds, cost.details()
 
 
 def main():
@@ -175,8 +146,6 @@ def main():
     parser.add_argument("--surface", action="store_true")
     options = parser.parse_args()
 
-    # Adopt orphaned driver processes, so that their CPU time is counted.
-    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     missed, times = False, {}
     for case in surface() if options.surface else CASES:
         if not re.search(options.only, case.name):
