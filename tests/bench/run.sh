@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Usage: run.sh [kernel] [locks] [contention] [scaling] [sweep] [drivers] [search]
+# Usage: run.sh [kernel] [locks] [contention] [scaling] [sweep] [drivers] [search] [pull-requests]
 # Installs missing packages, then builds and runs the named benchmarks (default: all).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 source scenarios/package/packages.sh
 PATH=$PWD/tests/support/system_python:$PATH
 parts=("$@")
-if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks contention scaling sweep drivers search); fi
+if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks contention scaling sweep drivers search pull-requests); fi
 for part in "${parts[@]}"; do
   case "$part" in
-    kernel | locks | contention | scaling | sweep | drivers | search) ;;
-    *) echo "usage: tests/bench/run.sh [kernel] [locks] [contention] [scaling] [sweep] [drivers] [search]" >&2; exit 2 ;;
+    kernel | locks | contention | scaling | sweep | drivers | search | pull-requests) ;;
+    *) echo "usage: tests/bench/run.sh [kernel] [locks] [contention] [scaling] [sweep] [drivers] [search] [pull-requests]" >&2; exit 2 ;;
   esac
 done
 
@@ -57,6 +57,12 @@ for part in "${parts[@]}"; do
       bash scenarios/drivers/install.sh
       quietly cmake --build build/release --target holdfast
       python3 tests/bench/search_cost.py build/release/holdfast ${HOLDFAST_BASELINE:+"$HOLDFAST_BASELINE"} || status=1
+      ;;
+    pull-requests)
+      install_missing python3-venv
+      bash scenarios/drivers/install.sh node java go
+      quietly cmake --build build/release --target holdfast
+      python3 tests/bench/pull_requests.py build/release/holdfast ${HOLDFAST_BASELINE:+"$HOLDFAST_BASELINE"} || status=1
       ;;
   esac
 done
