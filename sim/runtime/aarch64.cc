@@ -9,8 +9,8 @@
 
 #include "sim/runtime/tracee.h"
 
-// int clock_gettime(clockid_t clock, timespec* out). Every 32nd call is a real system call, so that
-// the supervisor notices a loop that polls the clock.
+// int clock_gettime(clockid_t clock, timespec* out). Every 256th call is a real system call, so
+// that the supervisor notices a loop that polls the clock.
 asm(R"(
   .pushsection .rodata
   // The linker puts no local label into the GOT.
@@ -24,7 +24,7 @@ holdfast_clock_begin:
   ldrb w3, [x2, #16]
   add w3, w3, #1
   strb w3, [x2, #16]
-  tst w3, #31
+  tst w3, #255
   b.ne 1f
   mov x8, #113           // SYS_clock_gettime
   svc #0

@@ -18,9 +18,10 @@
 
 namespace holdfast::runtime {
 
-inline constexpr const char* kWarmUpHost = "warm-up-";  // A number follows. It is never a cluster.
+inline constexpr const char* kWarmUpHost = "warm-up-";  // A number follows.
 
-// What a client that discovers its servers is told. It always finds a single master.
+// What a client that discovers its servers is told. It always finds a single master. A host for the
+// warm-up is never a cluster, and always its own Sentinel.
 struct BootTopology {
   std::string cluster_host = {};  // If set, this host has all slots of a Redis Cluster.
   std::string master = {};        // If set, each server is also a Sentinel of this host and name.
@@ -39,6 +40,7 @@ class BootServers {
 
     Connection& connection = connections_[traffic.connection];
     if (traffic.kind == Traffic::Kind::connect) {
+      connection.master = traffic.text.starts_with(kWarmUpHost) ? traffic.text : topology_.master;
       connection.server = &servers_.try_emplace(traffic.text, options(traffic.text)).first->second;
       auto& client = static_cast<sim::ClientProcess&>(connection.server->env());
       connection.transport =
@@ -54,9 +56,9 @@ class BootServers {
     using Result = sim::redis::RequestParser::Result;
     for (Command command; connection.requests.next(command) == Result::command; command = {}) {
       const std::string name = boost::to_upper_copy(std::string(command[0]));
-      if (name == "SENTINEL" && command.size() > 1 && !topology_.master.empty()) {
+      if (name == "SENTINEL" && command.size() > 1 && !connection.master.empty()) {
         const std::string subcommand = boost::to_upper_copy(std::string(command[1]));
-        connection.received(answer_as_sentinel(subcommand, connection.map_type));
+        connection.received(answer_as_sentinel(subcommand, connection.master, connection.map_type));
         continue;
       }
       connection.transport->send({&command, 1});
@@ -89,13 +91,14 @@ class BootServers {
   }
 
   // Returns the reply to a subcommand of SENTINEL. There are no replicas and no other Sentinels.
-  Reply answer_as_sentinel(const std::string& subcommand, Reply::Type map_type) const {
+  static Reply answer_as_sentinel(const std::string& subcommand, const std::string& name,
+                                  Reply::Type map_type) {
     const auto strings = [](std::initializer_list<std::string_view> texts) {
       Reply reply = Reply::array({});
       for (const std::string_view text : texts) reply.elements.push_back(Reply::bulk(text));
       return reply;
     };
-    const std::string &name = topology_.master, port = std::to_string(kRedisPort);
+    const std::string port = std::to_string(kRedisPort);
     Reply master = strings(
         {"name", name, "ip", name, "port", port, "flags", "master", "num-other-sentinels", "0"});
     master.type = map_type;
@@ -123,6 +126,7 @@ class BootServers {
     void broken(const std::string& /*why*/) override {}
 
     sim::FakeRedis* server = nullptr;
+    std::string master;  // If set, the server is also a Sentinel of this host and name.
     std::shared_ptr<Transport> transport;
     sim::redis::RequestParser requests;
     std::string replies;                        // Those that the program has not got yet.

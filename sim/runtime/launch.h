@@ -16,4 +16,9 @@ Process open_process(pid_t pid, pid_t id, pid_t parent_id, Word vdso);
 // stopped in execve().
 void prepare_program(System& system, Thread& thread);
 
+// Makes the cycle counter fault in the calling thread, as it does in the program. A switch between
+// threads that differ in this writes a control register, and in a virtual machine that doubles the
+// cost of a stop. If the thread does read the counter, the trap ends.
+void trap_own_cycle_counter();
+
 }  // namespace holdfast::runtime

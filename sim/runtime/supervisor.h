@@ -6,12 +6,14 @@
 // step takes no simulated time, and ends with `idle`, whose `next` is the time of the earliest
 // timer. It has `localhost` once the program has connected to that, `listens` while it has a
 // listening socket, and `shares_files` once it has changed or locked a file that others can see. A
-// paused client gets no steps.
+// paused client gets no steps. During a long step, empty lines show that the program is alive.
 //
 //   From Holdfast: timer, connected {socket}, accepted {socket}, data {socket, bytes},
 //                  closed {socket, reason}, stop
-//   To Holdfast:   connect {socket, host}, write {socket, bytes, caller}, close {socket}, idle
-//   {next}
+//   To Holdfast:   connect {socket, host}, write {socket, bytes, caller}, close {socket},
+//                  idle {next}, kept_start
+//
+// During a KeptStart, `idle` has `keeps_start`. The message `kept_start` says that it is done.
 //
 // The program's own sockets are numbered from 1 in each run, and accepted ones downwards from -1.
 // Bytes are in base64. A write has `caller` only if CallerThreads knows it.
@@ -54,6 +56,9 @@ class Supervisor {
   // Returns the program's monotonic time at which advance() has something to do, or kNever.
   virtual Nanos next_timer() const { return machine_->next_timer(); }
 
+  // Handles a step, and adds the reply to output_.
+  virtual void step(const std::string& type, Json message);
+
   ClockPage clocks_of(const Json& message) const;
   // Runs the program until it is idle and all data has moved. Returns its network traffic.
   std::vector<Traffic> run(ClockPage clocks);
@@ -68,8 +73,6 @@ class Supervisor {
   bool keeps_order_ = false;  // run() sorts the traffic by the program's actions, not by socket.
 
  private:
-  void step(const std::string& type, Json message);
-
   std::optional<os::Pinned> pinned_;
 };
 

@@ -125,14 +125,16 @@ void Tracee::advance(__ptrace_request request, int wanted) const {
   }
 }
 
-// Waits for any thread, because the kernel reports the death of a main thread only after the others
-// have been collected.
+// The kernel reports the death of a main thread only after the others have been collected. So that
+// one needs a wait for any thread, for which the kernel looks at those of all snapshots.
 int Tracee::wait() const {
   if (const auto early = early_statuses.extract(tid)) return early.mapped();
   static std::uint32_t waits = 0;
   current_wait = {tid, ++waits};
   int status = 0;
-  for (pid_t changed = 0; (changed = checked(waitpid(-1, &status, __WALL), "waitpid")) != tid;) {
+  const pid_t wanted = is_main ? -1 : tid;
+  for (pid_t changed = 0;
+       (changed = checked(waitpid(wanted, &status, __WALL), "waitpid")) != tid;) {
     early_statuses[changed] = status;
   }
   current_wait = Awaited();

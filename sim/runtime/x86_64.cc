@@ -5,8 +5,8 @@
 
 #include "sim/runtime/tracee.h"
 
-// int clock_gettime(clockid_t clock, timespec* out). Every 32nd call is a real system call, so that
-// the supervisor notices a loop that polls the clock.
+// int clock_gettime(clockid_t clock, timespec* out). Every 256th call is a real system call, so
+// that the supervisor notices a loop that polls the clock.
 asm(R"(
   .pushsection .rodata
 holdfast_clock_begin:
@@ -14,7 +14,6 @@ holdfast_clock_begin:
   or $4095, %rcx
   inc %rcx               # The ClockPage.
   incb 16(%rcx)
-  testb $31, 16(%rcx)
   jnz 1f
   mov $228, %eax         # SYS_clock_gettime
   syscall

@@ -189,10 +189,9 @@ void note_slow_start(const std::string& driver, std::optional<Duration> took) {
 void note_slow_connect(const std::string& driver, Duration took) {
   const char* const advice =
       model::driver_language(driver) == "java"
-          ? "Start only the beans that the lock needs, and give its client small pools."
-          : "That is connect, and all that is imported after a module has waited for a server. "
-            "Import at the top of the driver, where REDIS_URL is already set, and send no command "
-            "on import.";
+          ? "Start only the beans that the lock needs, and write no key during the start."
+          : "That is connect, and all imports if one of them writes a key. Import at the "
+            "top of the driver, where REDIS_URL is already set, and write no key on import.";
   print_note(fmt::format(
       "The set-up of {} takes {:.1f} s, and runs again for each client of every run. {}", driver,
       std::chrono::duration<double>(took).count(), advice));

@@ -32,6 +32,7 @@ export async function hold(key, job) {{
 """}
 FROM_URL = 'client = redis.from_url(os.environ["REDIS_URL"], socket_timeout=0.25)\n'
 PING = FROM_URL + "client.ping()"
+WRITE = FROM_URL + 'client.incr("starts")'
 NODE_REDIS = "const client = createClient({ url: process.env.REDIS_URL%s }); await client.connect();"
 SENTINEL = {"servers": {"n1": {"sentinels": 3}, "n1r": {"replica_of": "n1"}}}
 CLUSTER = {"servers": {"n1": {}, "n2": {}, "n3": {}}, "cluster": {}}
@@ -52,23 +53,27 @@ def case(language, client, repeats, servers={}, marks=pytest.mark.long):
 
 PROJECTS = [
     case("py", FROM_URL, False),
-    case("py", PING, True),
-    case("py", FROM_URL + f'sha = client.script_load("{RELEASE}")', True, marks=()),
+    case("py", PING, False),
+    case("py", FROM_URL + f'sha = client.script_load("{RELEASE}")', False, marks=()),
+    case("py", FROM_URL + 'client.get("setting"), client.eval("return redis.call(\'GET\', KEYS[1])", 1, "setting")', False, marks=()),
+    case("py", WRITE, True, marks=()),
+    case("py", FROM_URL + 'client.eval("local run = redis.call; return run(\'TIME\')", 0)', True, marks=()),
+    case("py", FROM_URL + "client.time()", True),
     case("py", FROM_URL + "def beat():\n  while client.ping(): time.sleep(0.3)\n"
                           "threading.Thread(target=beat, daemon=True).start()", False),
     case("py", 'client = redis.Sentinel([(os.environ["SENTINEL_HOST"], int(os.environ["SENTINEL_PORT"]))])'
-               '.master_for("n1")  # sentinel\nclient.ping()', True, SENTINEL),
-    case("py", 'client = redis.RedisCluster.from_url(os.environ["REDIS_URL"])', True, CLUSTER),
+               '.master_for("n1")  # sentinel\nclient.ping()', False, SENTINEL),
+    case("py", 'client = redis.RedisCluster.from_url(os.environ["REDIS_URL"])', False, CLUSTER),
     case("mjs", "const client = new Redis(process.env.REDIS_URL); setInterval(() => client.ping(), 300);", False),
-    case("mjs", NODE_REDIS % "", True),
+    case("mjs", NODE_REDIS % "", False),
     case("mjs", 'const client = new Redis({ name: "n1", '
                 "sentinels: [{ host: process.env.SENTINEL_HOST, port: +process.env.SENTINEL_PORT }] });", False, SENTINEL),
-    case("mjs", "const client = new Cluster([process.env.REDIS_URL]); await client.ping();", True, CLUSTER),
+    case("mjs", "const client = new Cluster([process.env.REDIS_URL]); await client.ping();", False, CLUSTER),
 ]
 
 
 @pytest.mark.parametrize("language, client, repeats, servers", PROJECTS)
-def test_run_repeats_only_the_imports_after_a_wait_for_the_server(language, client, repeats, servers):
+def test_run_repeats_the_imports_only_if_they_write_or_ask_for_a_time(language, client, repeats, servers):
     result = run(language, client, **servers)
     assert_passes(result)
     assert "early import" not in result.output
@@ -92,8 +97,41 @@ def test_import_that_fails_in_an_outage_is_repeated_for_the_next_acquire(languag
     assert re.search("ECONNREFUSED|Connection refused", result.output)
 
 
+def test_shared_start_has_the_answers_of_its_own_run():
+    # B starts again after A has written the key. It must not go on from a start that saw no key.
+    source = FROM_URL + 'seen = client.get("job")\nset_key = client.set\n' \
+        'client.set = lambda *words, **options: print("saw a key:", seen is not None) or set_key(*words, **options)'
+    restart = {"crash": "B", "at": "100ms", "restart_after": "100ms"}
+    clients = {"A": [{"acquire": "job"}, {"work": "1s"}, {"release": "job"}], "B": [{"sleep": "2s"}, {"acquire": "job"}, {"release": "job"}]}
+    assert "saw a key: True" not in run("py", source, clients=clients).output
+    assert "B: saw a key: True" in run("py", source, clients=clients, faults=[restart]).text
+
+
+@pytest.mark.parametrize("fault", [{"delay": ["A", "n1"], "by": "400ms"}, {"partition": ["A", "n1"]}])
+def test_fault_during_the_start_meets_the_timeout_of_the_client(fault):
+    retries = [{"acquire": "job", "wait": "9s", "on_failure": "retry"}, {"release": "job"}]
+    result = run("py", PING, clients={"A": retries, "B": turn("8s")}, faults=[fault | {"at": "0s", "for": "2s"}])
+    assert_passes(result)
+    assert "TimeoutError" in result.output
+
+
+@pytest.mark.parametrize("client", [FROM_URL, PING])
+def test_metric_by_udp_is_dropped(client):
+    metrics = 'import socket; metrics = socket.socket(type=socket.SOCK_DGRAM)\n'
+    counts = 'set_key = client.set\nclient.set = lambda *words, **options: ' \
+        '[metrics.sendto(b"calls:1|c", ("127.0.0.1", 8125)) for _ in range(500)] and set_key(*words, **options)'
+    assert_passes(run("py", metrics + client + "\n" + counts, "run --seeds 3"))
+
+
+@NODE
+def test_optional_package_may_be_absent():
+    client = "const client = new Redis(process.env.REDIS_URL); %s"
+    optional = 'await import("an-absent-package").catch(() => {}); export const later = () => import("another-one");'
+    assert_passes(run("mjs", client % optional))
+
+
 @pytest.mark.long
-@pytest.mark.parametrize("client, is_slow", [(FROM_URL, False), (PING, True)])
+@pytest.mark.parametrize("client, is_slow", [(FROM_URL, False), (PING, False), (WRITE, True)])
 def test_slow_import_is_named_if_it_repeats(client, is_slow):
     result = run("py", client + "\nimport http.server, unittest; sum(range(50_000_000))", "run --seeds 2")
     assert ("runs again for each client" in result.text) == is_slow

@@ -280,15 +280,15 @@ class Network(unittest.TestCase):
         self.assertEqual(supervisor.wait()[-1]["token"], "EAGAIN")
         self.assertEqual(supervisor.now // 1000, 2000)
 
-    def test_other_use_is_an_error_with_the_address_and_sends_nothing(self):
+    def test_other_use_is_dropped_or_an_error_and_sends_nothing(self):
         tcp = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         udp = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
         udp.bind(("127.0.0.1", 0))
         tcp_port, udp_port = tcp.getsockname()[1], udp.getsockname()[1]
         for key, text in [
             (f"tcp:{tcp_port}", f"connects to 127.0.0.1:{tcp_port}"),
-            (f"sendto:{udp_port}", f"datagram to 127.0.0.1:{udp_port}"),
-            (f"udp:{udp_port}", f"datagram to 127.0.0.1:{udp_port}"),
+            ("sendto:53", "asks the name server 127.0.0.1:53"),
+            ("udp:53", "asks the name server 127.0.0.1:53"),
             ("unix", "connects to /run/x"),
             ("sendmmsg", "datagram to /run/x"),
             ("dns:short", "malformed DNS query of 5 bytes"),
@@ -299,6 +299,8 @@ class Network(unittest.TestCase):
             message = Supervisor(self).begin(key)[-1]
             self.assertEqual(message["type"], "error", key)
             self.assertIn(text, message["message"])
+        for key in f"sendto:{udp_port}", f"udp:{udp_port}":
+            self.assertEqual(Supervisor(self).begin(key)[-1]["type"], "return", key)
         self.assertEqual(select.select([tcp, udp], [], [], 0)[0], [])
         self.assertEqual(Supervisor(self).token("ipv6"), "EAFNOSUPPORT")
 
@@ -403,17 +405,16 @@ class Program(ProgramCase):
                 self.assertIn(text, " ".join(result.stderr.split()))
 
     def test_driver_never_runs_outside_the_runtime(self):
-        udp = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
-        udp.bind(("127.0.0.1", 0))
-        port = udp.getsockname()[1]
-        code = f"import socket as s; s.socket(type=s.SOCK_DGRAM).sendto(b'x', ('127.0.0.1', {port}))"
+        tcp = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        port = tcp.getsockname()[1]
+        code = f"import socket as s; s.socket().connect(('127.0.0.1', {port}))"
         send = [sys.executable, "-c", code]
         (self.folder / "sends.py").write_text(f"import subprocess; subprocess.run({send})")
         for driver in ("sends.py", send):
             result = self.run_program(self.command("race", lock={"driver": driver}))
             self.assertEqual(result.returncode, 3, result.stderr)
             self.assertIn(f"127.0.0.1:{port}", result.stderr)
-        self.assertEqual(select.select([udp], [], [], 0)[0], [])
+        self.assertEqual(select.select([tcp], [], [], 0)[0], [])
 
     def test_python_values_that_are_drawn_on_import_differ_between_clients(self):
         (self.folder / "draws.py").write_text(PYTHON_DRIVER)

@@ -17,7 +17,7 @@ import javax.management.ObjectName;
  */
 final class WarmUp {
   /** With the compile thresholds of launch.sh, these suffice for the code of a lock's calls. */
-  private static final int CLIENTS = 6, TURNS = 4, CONTEXTS = 2;
+  private static final int CLIENTS = 6, TURNS = 4;
   /** The runtime's name for the first spare server. A project looks its server up by name, too. */
   private static final String HOST = "warm-up-0";
   /** Several ticks of Redisson's timer, which ticks every 100 ms. */
@@ -30,7 +30,7 @@ final class WarmUp {
    */
   static void run(Callable<Driver> newDriver, UsedClasses used, Config config,
       List<Driver.Node> servers) throws Exception {
-    config.sentinel = config.cluster = false;
+    config.cluster = false;
     for (int client = 0; client < CLIENTS; client++) {
       Driver spare = newDriver.call();
       if (spare instanceof AutoCloseable closeable) {
@@ -44,7 +44,6 @@ final class WarmUp {
       }
     }
     Hold.dismissThreads();
-    for (int context = 0; context < CONTEXTS; context++) attempt(() -> useSpring(used));
     for (String name : Stream.concat(used.ofProject().stream(), used.ofLibraries().stream()).toList()) {
       attempt(() -> Class.forName(name, false, WarmUp.class.getClassLoader()).getMethods());
     }
@@ -142,9 +141,19 @@ final class WarmUp {
     call(settings, "setThreads", 2);
     call(settings, "setNettyThreads", 1);
     call(settings, "setLockWatchdogTimeout", 3 * WAIT_MS / 2); // It renews during the wait.
-    Object single = call(settings, "useSingleServer");
-    call(single, "setAddress", "redis://" + HOST + ":" + server.port);
-    call(single, "setConnectionMinimumIdleSize", 2);
+    String address = "redis://" + HOST + ":" + server.port;
+    if (server.sentinels == null) {
+      Object single = call(settings, "useSingleServer");
+      call(single, "setAddress", address);
+      call(single, "setConnectionMinimumIdleSize", 2);
+    } else {
+      Object sentinels = call(settings, "useSentinelServers");
+      call(sentinels, "setMasterName", server.master);
+      call(sentinels, "addSentinelAddress", (Object) new String[] {address});
+      call(sentinels, "setCheckSentinelsList", false);
+      call(sentinels, "setScanInterval", (int) WAIT_MS / 4);
+      call(sentinels, "setMasterConnectionMinimumIdleSize", 2);
+    }
 
     Object client = call(Class.forName("org.redisson.Redisson"), "create", settings);
     try {
@@ -177,21 +186,6 @@ final class WarmUp {
     } finally {
       call(connections, "destroy");
     }
-  }
-
-  /** Starts a small context in the way that the driver does, if it does. */
-  private static void useSpring(UsedClasses used) throws Exception {
-    Class<?> configuration = Class.forName("holdfast.SpringWarmUp");
-    if (!used.includePackage("org.springframework.boot")) {
-      if (used.includePackage("org.springframework.context")) call(configuration, "run");
-      return;
-    }
-
-    Object sources = new Class<?>[] {configuration};
-    Object application = create("org.springframework.boot.SpringApplication", sources);
-    Object options = new String[] {"--spring.main.web-application-type=none",
-        "--spring.main.banner-mode=off", "--spring.main.register-shutdown-hook=false"};
-    ((AutoCloseable) call(application, "run", options)).close();
   }
 
   /** Calls the first public constructor that accepts these arguments. */

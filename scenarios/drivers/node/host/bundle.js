@@ -37,6 +37,8 @@ function setup(build) {
       if (namespace === "required") return { path: name, external: true };
       const found = await build.resolve(name, { kind, resolveDir, pluginData: true });
       if (inputsFile && !found.external) addImport(name, resolveDir, found.path);
+      // A missing package is an error only if the code comes to load it, as in Node.js itself.
+      if (!found.path && kind !== "import-statement") return { path: name, external: true };
       if (!found.path || (!found.external && needsConversion(found.path))) return undefined;
       if (kind !== "import-statement") return { path: found.path, external: true };
       return { path: found.path, namespace: "required" };
