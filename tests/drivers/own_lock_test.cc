@@ -9,6 +9,7 @@
 #include "scenarios/src/model/write/starter.h"
 #include "scenarios/src/search/search.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
+#include "tests/scenarios/search/search_until.h"
 
 namespace holdfast::search {
 namespace {
@@ -94,13 +95,11 @@ TEST(OwnLock, DefaultSearchFindsTheRaceInEachStarter) {
     text.replace(text.find("NAME"), 4, std::string(starter) + R"(", "ttl": "5s", "retry": "200ms)");
     const auto subject = std::get<plan::Subject>(
         plan::parse_subject(text, HOLDFAST_SOURCE_DIR "/scenarios/drivers/own.json"));
-    bool found = false;
-    SearchOptions options{.runs = 200, .should_stop = [&] { return found; }};
-    options.on_run = [&](const auto& violations) {
-      found = !violations.empty() && violations.front().slug() == "bug-deleted-by-non-owner";
-    };
-    search(subject, options);
-    EXPECT_TRUE(found) << starter;
+    std::string key;
+    search_until(
+        subject, 200, [](const auto& one) { return one.slug() == "bug-deleted-by-non-owner"; },
+        key);
+    EXPECT_NE(key, "") << starter;
   }
 }
 

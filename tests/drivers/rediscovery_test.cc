@@ -7,6 +7,7 @@
 
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/search/shrink.h"
+#include "tests/scenarios/search/search_until.h"
 
 namespace holdfast::search {
 namespace {
@@ -17,17 +18,12 @@ void expect_rediscovery(const std::string& name, const std::string& group,
   const auto subject =
       std::get<plan::Subject>(plan::parse_subject(model::read_text_file(file).value(), file));
 
-  bool found = false;
-  SearchOptions options{.runs = 2'000};
-  options.should_stop = [&] { return found; };
-  options.on_run = [&](const std::vector<check::Finding>& violations) {
-    found = std::ranges::count(violations, group, &check::Finding::slug) > 0;
-  };
-  const SearchResult result = search(subject, options);
-  ASSERT_TRUE(found);
+  std::string key;
+  const SearchResult result =
+      search_until(subject, 2'000, [&](const auto& one) { return one.slug() == group; }, key);
+  ASSERT_NE(key, "");
 
-  const Example shrunk =
-      shrink(subject, result.examples.lower_bound(group)->second, [] { return false; });
+  const Example shrunk = shrink(subject, result.examples.at(key), [] { return false; });
   std::cout << "found in run " << result.totals.runs << ": "
             << subject.file_text(shrunk.trial).plain;
   EXPECT_EQ(shrunk.finding.slug(), group);

@@ -25,10 +25,17 @@ int main(int count, char** arguments) {
   }
 
   const std::optional<suite::Baseline> earlier;
-  suite::TableMaker maker(subject, suite::job_of(subject, std::nullopt), rows, earlier, {},
-                          /*is_recording=*/true);
-  for (std::uint64_t form = 0; form < maker.forms(); ++form) maker.add_form(form, {});
-  suite::Table table = std::move(maker).table();
+  const suite::TestSetup setup{.subject = subject,
+                               .job = suite::job_of(subject, std::nullopt),
+                               .baseline = earlier,
+                               .rows = rows,
+                               .options = {},
+                               .updates_baseline = true};
+  suite::TableMaker maker(setup);
+  for (const std::uint64_t form : maker.missing_forms(maker.rows())) {
+    maker.add_form(form, maker.measure(form, {}));
+  }
+  suite::Table table = maker.table();
   table.is_filtered = false;  // No fault of these rows was left out.
   std::cout << suite::baseline_text(suite::make_baseline(subject, table));
 }

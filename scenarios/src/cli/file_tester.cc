@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <memory>
+#include <ranges>
 
 #include "reports/render/output_files.h"
 #include "reports/text/plain_text.h"
@@ -14,12 +14,30 @@
 #include "scenarios/src/model/json/overrides.h"
 #include "scenarios/src/search/declarations.h"
 #include "scenarios/src/suite/render/table_notes.h"
+#include "scenarios/src/suite/render/table_text.h"
 #include "scenarios/src/suite/requirements.h"
 #include "scenarios/src/suite/setting_fixes.h"
 #include "scenarios/src/util/skipped_fixes.h"
 #include "scenarios/src/util/stop.h"
 
 namespace holdfast::cli {
+namespace {
+
+// Returns a sentence if the declared job is sure to outlast the lock's key, or else "".
+std::string long_job_text(const model::LockSpec& lock, suite::Job job) {
+  const bool is_known =
+      lock.driver() == nullptr || lock.watchdog_source == model::SettingSource::measured;
+  const bool is_declared =
+      job.source == suite::Job::Source::work || job.source == suite::Job::Source::clients;
+  if (!is_known || !is_declared || lock.options.watchdog || job.length <= lock.options.ttl) {
+    return "";
+  }
+  return fmt::format(
+      "Also, the job of {} is longer than the TTL of {}, and nothing renews the key.",
+      suite::seconds_text(job.length), suite::seconds_text(lock.options.ttl));
+}
+
+}  // namespace
 
 FileTester::FileTester(const TestOptions& options, std::size_t index, TestProgress& progress,
                        OrderedOutput& output)
@@ -35,32 +53,23 @@ FileTester::FileTester(const TestOptions& options, std::size_t index, TestProgre
   const bool searches = options.finding.empty() || !has_replays();
   if (searches) baseline_ = read_baseline(subject_, options.updates_baseline);
   job = suite::job_of(subject_, baseline_ ? std::optional(baseline_->work) : std::nullopt);
+  search_.should_stop = [] { return interrupted.load(); };
+  if (!searches) search_.asked_for = saved_.scenarios.at(0).name;
 }
 
-TestShare FileTester::run_share(engine::Share share) {
+suite::TestShare FileTester::run_share(engine::Share share) {
   if (immediate_bugs_) return {};  // The merge finds them too.
+  is_shard_ = true;
   progress_.start({});
-  plan_table(share);
-  search::SearchOptions options = options_.search;
-  options.share = share;
-  TestShare done{search(std::move(options))};
-
-  // The runs of the table would not finish either.
-  std::vector<std::uint64_t> forms;
-  if (table_ && done.search.unfinished == 0) forms = table_->forms_in(share);
-  const auto measure = [&](std::uint64_t i) { return table_->save_form(forms[i]); };
-  const auto add = [&](std::uint64_t i, suite::SavedForms::value_type saved) {
-    done.forms.insert(std::move(saved));
-    progress_.count_form(table_->effort(forms[i]), nullptr);
-    return engine::Next::go_on;
-  };
-  engine::run_trials(forms.size(), {options_.search.jobs, {}, is_stopped_}, measure, add);
+  const suite::TestSetup setup = test_setup();
+  suite::TestShare done = suite::Course(setup, saved_, *this).run_share(share);
   progress_.finish();
+  is_shard_ = false;
   return done;
 }
 
-suite::TestResult FileTester::run(const TestShare* merged) {
-  is_stopped_ = [outer = util::stop_condition()] { return interrupted || outer(); };
+suite::TestResult FileTester::run(const suite::TestShare* merged) {
+  search_.should_stop = [outer = util::stop_condition()] { return interrupted || outer(); };
   start_ = Clock::now();
   progress_.start(options_.time);
   if (baseline_) {
@@ -68,15 +77,18 @@ suite::TestResult FileTester::run(const TestShare* merged) {
     if (!changed.empty()) in_turn([&] { print_sentence(suite::changed_settings_text(changed)); });
   }
 
+  const suite::TestSetup setup = test_setup();
+  suite::Course course(setup, saved_, *this);
   suite::TestResult done = untested();
-  done.result = options_.rows ? search::SearchResult{.is_replay = true} : replay();
-  const bool replay_ends_test = options_.rows || !options_.finding.empty() ||
-                                (options_.fails_fast && !done.result.examples.empty());
-  if (options_.rows) plan_table();
-  if (!replay_ends_test) {
+  if (!options_.rows) done.result = replay(course);
+  if (options_.finding.empty()) {
     print_early(done.result);
     replayed_ = std::move(done.result.examples);
-    done.result = find_bugs(merged);
+    if (immediate_bugs_ || merged != nullptr) {
+      course.take_over(immediate_bugs_ ? suite::TestShare{*immediate_bugs_} : *merged);
+      print_new_bugs(immediate_bugs_ ? *immediate_bugs_ : merged->search);
+    }
+    course.finish(done);
   }
 
   const auto search_end = Clock::now();
@@ -85,7 +97,10 @@ suite::TestResult FileTester::run(const TestShare* merged) {
     done.versions = external::describe(subject_.scenario, *driver).versions;
     done.libraries = external::shipped_libraries_text(subject_.scenario);
   }
-  if (table_) add_table(merged, done);
+  if (done.table) {
+    name_evidence(options_.out, subject_, *done.table);
+    add_fixes(setup, done);
+  }
   done.findings = findings_of(done.result, options_.depth);
   if (options_.confirm_live) {
     const auto on_progress = analysis_options().on_progress;
@@ -111,55 +126,46 @@ suite::TestResult FileTester::untested() const {
           .is_application = file.application.has_value(),
           .lacks_watchdog = file.lock.driver() != nullptr && !file.lock.options.watchdog &&
                             file.lock.watchdog_source != model::SettingSource::measured,
+          .long_job = file.application ? "" : long_job_text(file.lock, job),
           .refuted = subject_.refuted,
           .updates_baseline = options_.updates_baseline,
           .has_requirement = suite::states_requirement(file),
           .is_in_ci = is_in_ci() && !options_.rows};
 }
 
-// Returns true once the test is stopped, or this share of a time budget has passed. The required
-// rows are no part of the budget.
+// Returns true once the test is stopped, or this share of a time budget has passed.
 bool FileTester::has_used(double share) const {
-  if (is_stopped_()) return true;
-  return options_.time && running_forms_ == 0 &&
-         Clock::now() - start_ - Clock::duration(time_of_forms_) >= share * *options_.time;
+  return search_.should_stop() ||
+         (options_.time && Clock::now() - start_ >= share * *options_.time);
 }
 
-bool FileTester::fails(const check::Finding& one) const {
-  // The name of a saved finding's scenario ends with its Finding::slug().
-  const bool is_asked_for =
-      !options_.finding.empty() && saved_.scenarios.at(0).name.ends_with("-" + one.slug());
-  return engine::fails_test(subject_.scenario, one, options_.strict, is_asked_for);
+// The last quarter of a time budget is for shrinking and for testing fixes.
+suite::TestSetup FileTester::test_setup() const {
+  return {.subject = subject_,
+          .job = job,
+          .baseline = baseline_,
+          .rows = options_.rows,
+          .options = search_,
+          .is_over_budget = [this] { return has_used(0.75); },
+          .updates_baseline = options_.updates_baseline};
 }
 
 // Returns the options for the work after the search.
-search::SearchOptions FileTester::analysis_options() const {
-  search::SearchOptions options = options_.search;
-  options.should_stop = [this] { return has_used(1); };
-  options.on_progress = [this](const std::string& activity) { progress_.set_activity(activity); };
-  return options;
+search::AnalysisOptions FileTester::analysis_options() const {
+  return {search_.jobs, [this] { return has_used(1); },
+          [this](const std::string& activity) { progress_.set_activity(activity); }};
 }
 
-// Likewise for work that a time budget must not end, or else a worse result could pass.
-search::SearchOptions FileTester::unlimited_options() const {
-  search::SearchOptions options = analysis_options();
-  options.should_stop = is_stopped_;
-  options.is_accepted = [this](const auto& one) { return subject_.accepts(one); };
-  return options;
-}
-
-suite::TestSetup FileTester::setup_for_fixes(search::SearchOptions options) const {
+suite::FixSetup FileTester::fix_setup(const suite::TestSetup& test) const {
   std::string command = program_name + " test " + path_word(subject_.scenario.file);
   if (!options_.save_in.empty()) command += " --save-in " + model::shell_word(options_.save_in);
-  if (options_.strict) command += " --strict";
-  command += replay_out_option(options_.out);
-  return {subject_,           job,     baseline_,      options_.rows, options_.save_in,
-          std::move(options), command, options_.strict};
+  if (search_.is_strict) command += " --strict";
+  return {test, options_.save_in, command + replay_out_option(options_.out), analysis_options()};
 }
 
-// -- The search
+// -- The course
 
-search::SearchResult FileTester::replay() {
+search::SearchResult FileTester::replay(suite::Course& course) {
   in_turn([this] {
     for (const std::string& file : saved_.outdated) {
       print_sentence(file + " no longer applies to this lock; you can delete it.");
@@ -169,10 +175,7 @@ search::SearchResult FileTester::replay() {
           "The finding's faults may no longer fit the lock, so a search takes its place.");
     }
   });
-  search::SearchResult result =
-      saved_.replay({.should_stop = is_stopped_,
-                     .ends_search = [this](const auto& one) { return fails(one); },
-                     .is_accepted = [this](const auto& one) { return !fails(one); }});
+  search::SearchResult result = course.replay();
   if (saved_.scenarios.empty() || interrupted || !options_.finding.empty()) return result;
 
   in_turn([&] {
@@ -182,145 +185,39 @@ search::SearchResult FileTester::replay() {
   return result;
 }
 
-// Searches, unless that has been done, and prints each bug when it is found.
-search::SearchResult FileTester::find_bugs(const TestShare* merged) {
-  plan_table();
-  search::SearchResult result;
-  if (immediate_bugs_ || merged != nullptr) {
-    result = immediate_bugs_ ? *immediate_bugs_ : merged->search;
-    print_new_bugs(result);
-  } else {
-    search::SearchOptions options = options_.search;
-    options.on_bug = [this](const search::SearchResult& so_far) { print_new_bugs(so_far); };
-    // Every run with a fault, and every row of the table, would only repeat such a bug.
-    options.ends_faults = [this](const check::Finding& one) {
-      return !subject_.scenario.application && one.is_bug() && one.needs_no_fault && fails(one);
-    };
-    options.ends_once_failed = !options.has_random_runs;
-    if (table_ && !options_.fails_fast) options.interlude = required_rows();
-    result = search(std::move(options));
-  }
-
-  for (const auto& [key, example] : replayed_) result.examples[key] = example;
-  search_for_unconfirmed(subject_, unlimited_options(), result);
-  return result;
+void FileTester::after_run(const search::SearchResult& so_far) {
+  progress_.count_run();
+  if (!is_shard_) print_new_bugs(so_far);
 }
 
-// Simulates the trials, and counts them for the progress.
-search::SearchResult FileTester::search(search::SearchOptions search) const {
-  // The last quarter of a time budget is for the table, for shrinking and for testing fixes.
-  search.should_stop = [this] { return has_used(0.75); };
-  search.ends_search = [this](const check::Finding& one) {
-    return options_.fails_fast && one.is_bug() && fails(one);
-  };
-  search.is_accepted = [this](const auto& one) { return subject_.accepts(one); };
-  search.on_plan = [&](std::size_t planned) {
-    const bool counts_runs = search.has_random_runs && !options_.time;
-    progress_.expect_runs(search.share.size(counts_runs ? search.runs : planned));
-  };
-
-  bool has_bug = false;
-  search.on_run = [&](const std::vector<check::Finding>& found) {
-    progress_.count_run();
-    const auto is_failing_bug = [this](const auto& one) { return one.is_bug() && fails(one); };
-    if (search.ends_once_failed && std::ranges::any_of(found, is_failing_bug) &&
-        !std::exchange(has_bug, true)) {
-      progress_.expect_only(search::kRunsAfterBug);
-    }
-  };
-  return search::search(subject_, search);
+void FileTester::after_form(double effort, const suite::TableRow* finished_row) {
+  progress_.count_form(effort, finished_row,
+                       finished_row != nullptr && test_setup().fails(*finished_row));
 }
 
-// -- The table
+void FileTester::analyse(search::SearchResult& result) {
+  confirm_examples(result);
+  analyse_examples(subject_, result, analysis_options(), options_.depth, &analysed_);
+}
 
-// Sets `table_`, if the test can have a table.
-void FileTester::plan_table(engine::Share share) {
-  if (subject_.scenario.application || immediate_bugs_) return;
-  const auto make = [this] {
-    table_.emplace(subject_, job, options_.rows.value_or(std::set<suite::Row>()), baseline_,
-                   options_.search.filter, options_.updates_baseline);
+// Tests fixes for the missed requirements, unless the test has left out rows. A time budget does
+// not end that.
+void FileTester::add_fixes(const suite::TestSetup& test, suite::TestResult& done) const {
+  suite::FixSetup setup = fix_setup(test);
+  setup.options.should_stop = search_.should_stop;
+  setup.on_fix = [this](const suite::TableFix& fix, const std::vector<suite::Row>& rows) {
+    std::vector<std::string> names;
+    names.reserve(rows.size());
+    for (const suite::Row id : rows) names.emplace_back(info(id).name);
+    progress_.announce(fmt::format("found a fix for {}: {}", report::listed(names), fix.options));
   };
-  if (!util::run_unless([this] { return has_used(0.75); }, make)) return;
 
-  double effort = 0;
-  for (const std::uint64_t form : table_->forms_in(share)) effort += table_->effort(form);
-  progress_.expect_table(share.stride == 1 ? table_->rows() : 0, effort);
-}
-
-search::Interlude FileTester::required_rows() {
-  const auto measure = [this](std::uint64_t form) -> engine::AddResult {
-    ++running_forms_;
-    const auto stop_timer = [this, start = Clock::now()](const void*) {
-      time_of_forms_ += (Clock::now() - start).count() / options_.search.jobs;
-      --running_forms_;
-    };
-    const std::unique_ptr<const void, decltype(stop_timer)> scope(this, stop_timer);
-    add_form(form);
-    return [this] {
-      has_required_rows_ = true;
-      return engine::Next::go_on;
-    };
-  };
-  return {table_->required_forms(), measure};
-}
-
-void FileTester::add_form(std::uint64_t form, const suite::SavedForms& saved) {
-  if (!table_->has_form(form)) {
-    progress_.count_form(table_->effort(form), table_->add_form(form, saved));
-  }
-}
-
-// Measures the rest of the table, if the search has finished its plan, and adds all known rows.
-void FileTester::add_table(const TestShare* merged, suite::TestResult& done) {
-  const search::SearchResult& result = done.result;
-  const bool is_tested = !engine::why_untested(result.coverage());
-  const bool is_whole = options_.rows || (is_tested && !result.stopped_at_bug() &&
-                                          result.count(search::PlannedRun::State::not_run) == 0);
-  const bool has_required_rows = is_tested && (has_required_rows_ || merged != nullptr);
-  if (!is_whole && !interrupted && !(has_required_rows && table_->required_forms() > 0)) return;
-
-  // To shrink one finding can take as long as several rows, so that begins ahead of them.
-  const suite::SavedForms none;
-  const auto work = [&](std::uint64_t number) -> engine::AddResult {
-    if (number > 0) {
-      add_form(number - 1, merged != nullptr ? merged->forms : none);
-    } else {
-      confirm_examples(done.result);
-      analyse_examples(subject_, done.result, analysis_options(), options_.depth, &analysed_);
-    }
-    return [] { return engine::Next::go_on; };
-  };
-  const search::SearchOptions options = unlimited_options();
-  engine::run_in_order(1 + (is_whole ? table_->forms() : table_->required_forms()),
-                       {options.jobs, {}, options.should_stop}, work);
-
-  done.missing_rows = table_->missing_rows();
-  done.table = std::move(*table_).table();
-  done.skips_search = options_.rows.has_value();
-  done.unchecked_limits =
-      suite::unchecked_limits(subject_.scenario, *done.table, done.missing_rows);
-  if (std::ranges::none_of(done.table->rows, &suite::TableRow::applies)) return done.table.reset();
-  name_evidence(options_.out, subject_, *done.table);
-
-  // Even after Ctrl-C there is some time for this.
-  util::run_unless([] { return false; },
-                   [&] {
-                     for (const suite::TableRow& row : done.table->rows) {
-                       for (const auto& [key, run] : row.measured.bugs) {
-                         add_bugs_of_run(run->scenario, run->seed, options, done.result);
-                       }
-                     }
-                   });
-  add_fixes(done);
-}
-
-// Tests fixes for the missed requirements, unless the test has left out rows.
-void FileTester::add_fixes(suite::TestResult& done) const {
-  const search::SearchOptions options = unlimited_options();
   progress_.expect_only(0);  // Nothing tells how many candidates will be needed.
-  const auto test = [&] { suite::add_fixes(setup_for_fixes(options), done); };
-  const bool is_wanted = done.missing_rows.empty() && !util::skips_fixes();
-  if (is_wanted && util::run_unless(options.should_stop, test)) return;
+  const bool is_wanted = done.missing_rows.empty() && !util::skips_fixes() &&
+                         search_.ending != search::Ending::at_first_failure;
+  if (is_wanted && util::run_unless(search_.should_stop, [&] { suite::add_fixes(setup, done); })) {
+    return;
+  }
   for (suite::TableRow& row : done.table->rows) row.has_untested_fixes = true;
 }
 
@@ -336,9 +233,9 @@ void FileTester::confirm_examples(search::SearchResult& result) const {
     }
   }
 
-  // After stopping at a bug, drop the unconfirmed design limits instead of making the user wait.
-  search::SearchOptions confirming = analysis_options();
-  if (result.stopped_at_bug()) confirming.should_stop = [] { return true; };
+  // After an early end, drop the unconfirmed design limits instead of making the user wait.
+  search::SearchOptions confirming = search_;
+  confirming.should_stop = [&] { return result.has_ended_early() || has_used(1); };
   confirm_design_limits(subject_, confirming, result);
 }
 
@@ -346,7 +243,8 @@ void FileTester::confirm_examples(search::SearchResult& result) const {
 std::vector<search::ExplainedExample> FileTester::findings_of(search::SearchResult& result,
                                                               search::Depth depth) {
   confirm_examples(result);
-  const suite::TestSetup setup = setup_for_fixes(analysis_options());
+  const suite::TestSetup test = test_setup();
+  const suite::FixSetup setup = fix_setup(test);
   auto findings =
       make_findings(subject_, result, setup.options, depth, &analysed_, judge_of_fixes(setup));
   for (search::ExplainedExample& example : findings) judge_and_save(example);
@@ -377,26 +275,36 @@ void FileTester::judge_and_save(search::ExplainedExample& example) {
 
 // Prints the failing bugs that a search has found so far, if any of them is new.
 void FileTester::print_new_bugs(const search::SearchResult& so_far) {
-  // Later runs can still show that harm without a known cause comes from one of these bugs.
-  search::SearchResult bugs{.early_end = search::EarlyEnd::first_bug};
-  bool has_new = false;
-  for (const auto& [key, example] : so_far.examples) {
-    if (!example.finding.is_bug() || !fails(example.finding)) continue;
-    if (so_far.may_be_named_later(example) || replayed_.contains(key)) continue;
-    bugs.examples.emplace(key, example);
-    has_new |= known_bugs_.insert(key).second;
+  const auto is_ready = [&](const auto& entry) {
+    const auto& [key, example] = entry;
+    return example.finding.is_bug() && fails(example.finding) &&
+           !so_far.may_be_named_later(example) && !replayed_.contains(key);
+  };
+  auto ready = so_far.examples | std::views::filter(is_ready);
+  const std::size_t known = known_bugs_.size();
+  for (const auto& [key, example] : ready) {
+    if (!known_bugs_.insert(key).second) continue;
+    progress_.announce(fmt::format("BUG in run {}: {}", report::grouped(example.first_run),
+                                   example.finding.title()));
   }
-  if (!has_new) return;
+  if (known_bugs_.size() == known) return;
+  if (search_.ending == search::Ending::once_failed && !search_.has_random_runs) {
+    progress_.expect_only(suite::kRunsAfterBug);
+  }
 
+  // Later runs can still show that harm without a known cause comes from one of these bugs.
+  search::SearchResult bugs{.early_end = search::EarlyEnd::first_failure};
+  bugs.examples.insert(ready.begin(), ready.end());
   bugs.planned = so_far.planned;
   bugs.examples.insert(replayed_.begin(), replayed_.end());
   print_early(bugs);
 }
 
 // Prints the failing findings of `result` while the test goes on. There is no need to if the test
-// ends at the first bug, or will print every finding with its fixes or its result on real Redis.
+// ends at the first failure, or will print every finding with its fixes or its result on real
+// Redis.
 void FileTester::print_early(search::SearchResult& result) {
-  if (options_.fails_fast || options_.is_verbose) return;
+  if (search_.ending == search::Ending::at_first_failure || options_.is_verbose) return;
   const auto findings = findings_of(result, std::min(options_.depth, search::Depth::design_limits));
   in_turn([&] { printer_.print_unprinted(findings); });
 }

@@ -1,12 +1,6 @@
-// Tests one lock file. After the replay of its saved findings, the threads share this queue:
-//
-// 1. The trials of the workloads without a fault.
-// 2. The forms of the rows that the file requires.
-// 3. The other trials.
-// 4. The analysis of the findings, and the other forms, if the search has finished its plan.
+// Tests one lock file: follows its suite::Course, prints and saves its findings, and tests fixes.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <map>
 #include <optional>
@@ -17,14 +11,11 @@
 #include "scenarios/src/cli/finding_printer.h"
 #include "scenarios/src/cli/ordered_output.h"
 #include "scenarios/src/cli/test_progress.h"
-#include "scenarios/src/cli/test_share.h"
-#include "scenarios/src/search/saved_findings.h"
-#include "scenarios/src/suite/make_table.h"
 #include "scenarios/src/suite/retest.h"
 
 namespace holdfast::cli {
 
-class FileTester {
+class FileTester : suite::Audience {
  public:
   // Reads the saved findings and the baseline of options.subjects[index]. Throws Exit if they are
   // damaged. The other arguments must outlive the tester.
@@ -32,10 +23,10 @@ class FileTester {
              OrderedOutput& output);
 
   // Simulates a share of the trials and of the forms, for a shard.
-  TestShare run_share(engine::Share share);
+  suite::TestShare run_share(engine::Share share);
   // Replays, searches, measures the table, and saves and prints the findings. During a merge,
   // `merged` replaces the work of the shards. After Ctrl-C, returns what is known.
-  suite::TestResult run(const TestShare* merged);
+  suite::TestResult run(const suite::TestShare* merged);
   // Returns the result of a test that was interrupted before it had any.
   suite::TestResult untested() const;
 
@@ -48,21 +39,21 @@ class FileTester {
   using Clock = std::chrono::steady_clock;
 
   bool has_used(double share) const;
-  bool fails(const check::Finding& one) const;
-  search::SearchOptions analysis_options() const;
-  search::SearchOptions unlimited_options() const;
+  bool fails(const check::Finding& one) const { return search::fails(subject_, search_, one); }
+  suite::TestSetup test_setup() const;
+  search::AnalysisOptions analysis_options() const;
+  suite::FixSetup fix_setup(const suite::TestSetup& test) const;
 
-  suite::TestSetup setup_for_fixes(search::SearchOptions options) const;
+  void expect_runs(std::uint64_t count) override { progress_.expect_runs(count); }
+  void expect_table(std::size_t rows, double effort) override {
+    progress_.expect_table(rows, effort);
+  }
+  void after_run(const search::SearchResult& so_far) override;
+  void after_form(double effort, const suite::TableRow* finished_row) override;
+  void analyse(search::SearchResult& result) override;
 
-  search::SearchResult replay();
-  search::SearchResult find_bugs(const TestShare* merged);
-  search::SearchResult search(search::SearchOptions search) const;
-
-  void plan_table(engine::Share share = {});
-  search::Interlude required_rows();
-  void add_form(std::uint64_t form, const suite::SavedForms& saved = {});
-  void add_table(const TestShare* merged, suite::TestResult& done);
-  void add_fixes(suite::TestResult& done) const;
+  search::SearchResult replay(suite::Course& course);
+  void add_fixes(const suite::TestSetup& test, suite::TestResult& done) const;
 
   void confirm_examples(search::SearchResult& result) const;
   std::vector<search::ExplainedExample> findings_of(search::SearchResult& result,
@@ -82,15 +73,10 @@ class FileTester {
   search::SavedFindings saved_{subject_, options_.save_in, options_.finding};
   std::optional<suite::Baseline> baseline_;
 
-  // True after Ctrl-C, or once the test of an earlier file has thrown.
-  engine::ShouldStop is_stopped_ = [] { return interrupted.load(); };
+  // Its should_stop() is true after Ctrl-C, or once the test of an earlier file has thrown.
+  search::SearchOptions search_ = options_.search;
   Clock::time_point start_ = Clock::now();
-
-  std::optional<suite::TableMaker> table_;
-  bool has_required_rows_ = false;  // The search has come as far as those.
-  // The required forms that are under way, and the share of the time that the others have taken.
-  std::atomic<int> running_forms_ = 0;
-  std::atomic<Clock::rep> time_of_forms_ = 0;
+  bool is_shard_ = false;
 
   std::map<std::string, search::Example> replayed_;  // The saved findings that fail, by key.
   std::set<std::string> known_bugs_;                 // The keys that print_new_bugs() has seen.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <filesystem>
+#include <nlohmann/json.hpp>
 
 #include "reports/render/escape.h"
 #include "reports/render/output_files.h"
@@ -40,6 +41,19 @@ void reject_orphan_beside(const std::string& path) {
         fmt::format("{}: its lock file {} is missing; rename the baseline to {}, or delete it",
                     other, lock_file, path));
   }
+}
+
+// Returns the member "accept" of a lock file, with its own entries and one for each id that fails.
+std::string accept_block(const model::Scenario& lock_file,
+                         const std::vector<search::ExplainedExample>& findings) {
+  nlohmann::ordered_json entries;
+  for (const model::Accepted& one : lock_file.accepted) entries[one.written] = one.reason;
+  for (const search::ExplainedExample& one : findings) {
+    for (const std::string& id : one.fails ? one.ids() : std::vector<std::string>()) {
+      entries.emplace(report::valid_utf8(id), "Not fixed yet");
+    }
+  }
+  return "\"accept\": " + entries.dump(2) + "\n";
 }
 
 }  // namespace
@@ -82,10 +96,14 @@ std::optional<std::string> update_baseline(const plan::Subject& subject,
   if (interrupted || !done.table || !done.has_passed()) {
     const char* reason = "the test is incomplete";
     if (done.misses_requirement()) reason = "the lock must first meet the file's requirements";
-    if (std::ranges::any_of(done.findings, &search::ExplainedExample::fails)) {
-      reason = R"(fix each finding first, or list it in "accept")";
+    if (std::ranges::none_of(done.findings, &search::ExplainedExample::fails)) {
+      print_sentence(fmt::format("Did not record {}: {}.", path, reason));
+      return std::nullopt;
     }
-    print_sentence(fmt::format("Did not record {}: {}.", path, reason));
+    print_sentence(fmt::format(
+        "Did not record {}: fix each finding first, or put this into {}, with your reasons:", path,
+        subject.scenario.file));
+    print(accept_block(subject.scenario, done.findings));
     return std::nullopt;
   }
 

@@ -13,6 +13,7 @@
 #include "scenarios/src/cli/file_tester.h"
 #include "scenarios/src/cli/output_copy.h"
 #include "scenarios/src/cli/table_files.h"
+#include "scenarios/src/cli/test_share.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/engine/measured_settings.h"
@@ -144,7 +145,7 @@ void print_verdict(const TestOptions& options, const std::vector<suite::TestResu
   for (const suite::TestResult& one : all) {
     if (!one.has_passed()) failures.push_back(one.file + ": " + one.why_failed());
     const bool was_cut =
-        !one.result.stopped_at_bug() &&
+        !one.result.has_ended_early() &&
         (!one.result.was_planned || one.result.count(search::PlannedRun::State::not_run) > 0);
     if (was_cut && !one.was_interrupted) failures.emplace_back("raise or remove --budget");
     for (const search::ExplainedExample& example : one.findings) {
@@ -172,7 +173,7 @@ void print_verdict(const TestOptions& options, const std::vector<suite::TestResu
 // Tests the files side by side, and prints their results in order. `merged` is empty unless this is
 // a merge.
 std::vector<suite::TestResult> test_files(const TestOptions& options, std::deque<FileTester>& tests,
-                                          const std::vector<TestShare>& merged,
+                                          const std::vector<suite::TestShare>& merged,
                                           OrderedOutput& output) {
   std::vector<suite::TestResult> done;
   done.reserve(tests.size());
@@ -221,7 +222,7 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
   // A finding that no longer applies tests nothing, so a search takes its place.
   if (!tests.front().has_replays()) options.finding.clear();
 
-  std::vector<TestShare> merged;
+  std::vector<suite::TestShare> merged;
   if (sharding.is_sharded()) {
     merged = sharding.collect(inputs, options.out, [&](std::size_t i, engine::Share share) {
       return tests[i].run_share(share);

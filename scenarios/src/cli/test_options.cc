@@ -26,6 +26,7 @@
 #include "scenarios/src/plan/first_calls.h"
 #include "scenarios/src/plan/plan.h"
 #include "scenarios/src/plan/shortcuts.h"
+#include "scenarios/src/suite/course.h"
 #include "scenarios/src/suite/requirements.h"
 #include "scenarios/src/util/stop.h"
 
@@ -47,10 +48,10 @@ po::options_description test_options_description() {
       "the lock's commands, a search takes its place.\n\n"
       "example: holdfast test mylock.json\n\noptions");
   auto add = options.add_options();
-  add("update", po::bool_switch(), "record the table as NAME.baseline.json");
+  add("update", po::bool_switch(), "record the table as NAME.baseline.json; go on after a bug");
   add("row", po::value<Arguments>(),
       "skip the search, measure only this row, and print its run; or \"all\" for the whole table");
-  add("fail-fast", po::bool_switch(), "stop at the first bug, without a table");
+  add("fail-fast", po::bool_switch(), "stop at the first bug or row that fails");
   add("budget", po::value<std::string>(),
       "time (5m) or runs (2000runs) per file: first the planned runs, then further ones");
   add("seed", po::value<Count>(), "selects the random runs (default: 1)");
@@ -181,7 +182,7 @@ void prepare_searches(const po::variables_map& values, TestOptions& options) {
     if (subject.scenario.application) return;
     start_within_budget(subject.scenario.file, options, [&] {
       if (searches_all) {
-        options.immediate_bugs[i] = search::search_without_waiting(subject, options.fails_fast);
+        options.immediate_bugs[i] = suite::search_without_waiting(subject, options.search.ending);
       }
       if (options.immediate_bugs[i] || values["every-poll"].as<bool>()) return;
       subject.shortcuts = plan::find_shortcuts(subject.scenario);
@@ -265,7 +266,7 @@ void read_fault_filter(const std::string& list, TestOptions& options) {
 
 // Reads --row. Accepts only the rows that every lock file has.
 std::set<suite::Row> read_rows(const po::variables_map& values, const TestOptions& options) {
-  for (const char* name : {"budget", "fail-fast", "strict", "faults", "max-faults", "shard"}) {
+  for (const char* name : {"budget", "strict", "faults", "max-faults", "shard"}) {
     if (!values.contains(name) || values[name].defaulted()) continue;
     bad_input(fmt::format("--row skips the search, so --{} has no effect; remove it", name));
   }
@@ -314,14 +315,16 @@ TestOptions parse_test_options(const Arguments& arguments, Sharding& sharding) {
   options.out = read_out(values);
   options.save_in = read_path(values, "save-in");
   options.junit = read_path(values, "junit");
-  options.strict = values["strict"].as<bool>();
+  options.search.is_strict = values["strict"].as<bool>();
   options.confirm_live = values["confirm-live"].as<bool>();
   options.is_verbose = values["explain"].as<bool>() || options.confirm_live;
-  options.fails_fast = values["fail-fast"].as<bool>();
   options.updates_baseline = values["update"].as<bool>();
   if (options.updates_baseline) check_update_arguments(values);
+  // To record a baseline, the user must accept every bug, and so has to see them all.
+  if (!options.updates_baseline) options.search.ending = search::Ending::once_failed;
+  if (values["fail-fast"].as<bool>()) options.search.ending = search::Ending::at_first_failure;
   read_search_options(values, sharding.is_sharded(), options);
-  options.search.filter.only_for_bugs = !options.strict && !values.contains("faults");
+  options.search.filter.only_for_bugs = !options.search.is_strict && !values.contains("faults");
   read_subjects(parsed, options);
   const auto has_table = [](const plan::Subject& one) { return !one.scenario.application; };
   if (options.updates_baseline && std::ranges::none_of(options.subjects, has_table)) {
@@ -331,7 +334,7 @@ TestOptions parse_test_options(const Arguments& arguments, Sharding& sharding) {
   prepare_searches(values, options);
   if (values.contains("faults")) read_fault_filter(values["faults"].as<std::string>(), options);
 
-  if (options.strict || options.confirm_live || !options.finding.empty()) {
+  if (options.search.is_strict || options.confirm_live || !options.finding.empty()) {
     options.depth = search::Depth::design_limits;
   }
   if (values["explain"].as<bool>()) options.depth = search::Depth::all_fixes;

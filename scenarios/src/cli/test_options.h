@@ -15,7 +15,7 @@ namespace holdfast::cli {
 
 struct TestOptions {
   std::vector<plan::Subject> subjects;
-  // For each subject, what search_without_waiting() has found. It then has no shortcuts.
+  // For each subject, what suite::search_without_waiting() has found. It then has no shortcuts.
   std::vector<std::optional<search::SearchResult>> immediate_bugs;
   std::string finding;  // If set, only this saved finding of the one subject is replayed.
   // If set, only these rows of the table are measured, or all if it is empty. There is no search.
@@ -23,9 +23,7 @@ struct TestOptions {
   search::SearchOptions search;
   std::string search_words;      // The options that repeat this search, each after a space.
   std::optional<Duration> time;  // The budget of each subject, unless it is a number of runs.
-  bool strict = false;           // Weaknesses and design limits also fail the test.
   bool confirm_live = false;
-  bool fails_fast = false;  // Stop at the first bug.
   bool updates_baseline = false;
   std::optional<unsigned> live_jobs;  // The value of --jobs, if it was given.
   search::Depth depth = search::Depth::mistakes;

@@ -7,7 +7,6 @@
 
 #include "reports/render/escape.h"
 #include "reports/text/plain_text.h"
-#include "scenarios/src/cli/time_left.h"
 #include "scenarios/src/suite/render/table_text.h"
 #include "scenarios/src/util/work.h"
 
@@ -17,12 +16,9 @@ namespace {
 using Seconds = std::chrono::duration<double>;
 
 constexpr std::chrono::milliseconds kTick{100};
-// A busy machine can delay a line, and no gap in a log should reach five seconds.
 constexpr std::chrono::seconds kPauseInLog{4};
-// A test that ends within this time shows only its required rows ahead of the table.
+// A test that ends within this time shows only its required and failing rows ahead of the table.
 constexpr std::chrono::seconds kQuickTest{2};
-// The first runs say too little for an estimate, because planning has put them into the step cache.
-constexpr double kLeastEffortForEstimate = 20;
 
 }  // namespace
 
@@ -30,44 +26,57 @@ void TestProgress::File::start(std::optional<Duration> budget) {
   const std::lock_guard lock(whole_.mutex_);
   state_ = State::running;
   earliest_end_ = Clock::now() + budget.value_or(Duration());
+  left_ = {0, kRunsOfWarmUp};
 }
 
 void TestProgress::File::expect_runs(std::uint64_t count) {
   const std::lock_guard lock(whole_.mutex_);
   expected_runs_ = count;
-  expected_effort_ += static_cast<double>(count);
+  left_.expect_more(static_cast<double>(count));
 }
 
 void TestProgress::File::expect_table(std::size_t rows, double effort) {
   const std::lock_guard lock(whole_.mutex_);
   expected_rows_ = rows;
-  expected_effort_ += effort;
+  left_.expect_more(effort);
 }
 
 void TestProgress::File::expect_only(double effort) {
   const std::lock_guard lock(whole_.mutex_);
-  expected_effort_ = effort_ + effort;
+  left_.expect_only(effort);
 }
 
 void TestProgress::File::count_run() {
   const std::lock_guard lock(whole_.mutex_);
-  if (++runs_ > expected_runs_) ++expected_effort_;
-  count(1);
+  ++runs_;
+  left_.count(1);
+  activity_.clear();
 }
 
-void TestProgress::File::count_form(double effort, const suite::TableRow* finished_row) {
+void TestProgress::File::count_form(double effort, const suite::TableRow* finished_row,
+                                    bool has_failed) {
   const std::lock_guard lock(whole_.mutex_);
-  count(effort);
+  left_.count(effort);
+  activity_.clear();
   if (finished_row == nullptr) return;
 
   const suite::TableRow& row = *finished_row;
   rows_ = std::min(rows_ + 1, expected_rows_);
-  const std::string remarks = suite::remarks_text(row);
+  std::string remarks = suite::remarks_text(row);
+  if (has_failed && !row.misses_requirement()) {
+    remarks += "; before: " + suite::figures_text(row.before);
+  }
   whole_.held_rows_.push_back(whole_.stamped(fmt::format("{}: {}: {}{}{}", name_, row.name(),
                                                          suite::figures_text(row.measured.figures),
                                                          remarks.empty() ? "" : "; ", remarks)));
   const bool is_quick = Clock::now() - whole_.start_ < kQuickTest;
-  if (row.survives || row.max_blocked || !is_quick) whole_.print_held_rows();
+  if (row.survives || row.max_blocked || has_failed || !is_quick) whole_.print_held_rows();
+}
+
+void TestProgress::File::announce(const std::string& news) {
+  const std::lock_guard lock(whole_.mutex_);
+  whole_.print_held_rows();
+  print_note(whole_.stamped(name_ + ": " + news));
 }
 
 void TestProgress::File::set_activity(const std::string& text) {
@@ -78,19 +87,15 @@ void TestProgress::File::set_activity(const std::string& text) {
 void TestProgress::File::finish() {
   const std::lock_guard lock(whole_.mutex_);
   state_ = State::finished;
-  expected_effort_ = effort_;
 }
 
-void TestProgress::File::count(double effort) {
-  effort_ += effort;
-  activity_.clear();
-  whole_.last_count_ = Clock::now();
-  if (!whole_.first_count_) whole_.first_count_ = whole_.last_count_;
+double TestProgress::File::seconds_left() const {
+  return std::max(left_.seconds(), Seconds(earliest_end_ - Clock::now()).count());
 }
 
 // Returns "" while the runs are being planned.
 std::string TestProgress::File::text() const {
-  if (expected_runs_ == 0 && effort_ == 0 && activity_.empty()) return "";
+  if (expected_runs_ == 0 && left_.finished() == 0 && activity_.empty()) return "";
   std::vector<std::string> parts;
   if (runs_ > expected_runs_) {
     parts.push_back(fmt::format("run {}, beyond the plan", report::grouped(runs_)));
@@ -121,12 +126,7 @@ void TestProgress::tick() {
   std::unique_lock lock(mutex_);
   while (!ended_.wait_for(lock, kTick, [this] { return has_ended_; })) {
     if (Clock::now() - start_ >= kQuickTest) print_held_rows();
-    if (shows_status()) {
-      show_status(stamped(status_text()));
-    } else if (Clock::now() - last_status_ >= kPauseInLog) {
-      last_status_ = Clock::now();
-      print_note(stamped(status_text()));
-    }
+    show_status_of_files();
   }
 }
 
@@ -140,37 +140,26 @@ std::string TestProgress::stamped(const std::string& text) const {
 }
 
 // Describes the first file that is being tested.
-std::string TestProgress::status_text() const {
+void TestProgress::show_status_of_files() {
   const auto running = std::ranges::find(files_, File::State::running, &File::state_);
   std::string text = running == files_.end() ? "" : running->text();
   if (text.empty()) {
     text = "planning the runs; " + report::counted(util::total_work.simulations, "simulation") +
            " so far";
   }
+  std::string of_files;
   if (files_.size() > 1) {
     const auto finished = std::ranges::count(files_, File::State::finished, &File::state_);
-    text += fmt::format("; {} of {} files done", finished, files_.size());
+    of_files = fmt::format("; {} of {} files done", finished, files_.size());
   }
-  return text + time_left_text(seconds_left());
-}
 
-// Returns 0 without an estimate. A file that has no plan yet counts like the average of the others.
-double TestProgress::seconds_left() const {
-  double done = 0, expected = 0, planned_files = 0, budget = 0;
-  for (const File& file : files_) {
-    done += file.effort_;
-    expected += file.expected_effort_;
-    if (file.expected_effort_ > 0 || file.state_ == File::State::finished) ++planned_files;
-    if (file.state_ == File::State::running) {
-      budget = std::max(budget, Seconds(file.earliest_end_ - Clock::now()).count());
-    }
-  }
-  if (!first_count_ || done < kLeastEffortForEstimate) return budget;
-
-  // A form counts only when it is finished, so the time since the last count is work in hand.
-  expected *= static_cast<double>(files_.size()) / planned_files;
-  const double rest = Seconds(last_count_ - *first_count_).count() * (expected - done) / done;
-  return std::max({rest - Seconds(Clock::now() - last_count_).count(), rest / 2, budget});
+  const double seconds = running == files_.end() ? 0 : running->seconds_left();
+  const std::string line = stamped(text + time_left_text(seconds) + of_files);
+  if (shows_status()) return show_status(line);
+  if (Clock::now() - logged_at_ < kPauseInLog || text + of_files == logged_status_) return;
+  logged_at_ = Clock::now();
+  logged_status_ = text + of_files;
+  print_note(line);
 }
 
 }  // namespace holdfast::cli

@@ -1,9 +1,8 @@
-// What a shard of `holdfast test` has done for one lock file, and its form in a shard file.
+// How a shard file has what a shard of `holdfast test` has done for one lock file.
 #pragma once
 
 #include "scenarios/src/cli/sharding.h"
-#include "scenarios/src/search/search.h"
-#include "scenarios/src/suite/measure/saved_form.h"
+#include "scenarios/src/suite/course.h"
 
 template <>
 struct nlohmann::adl_serializer<holdfast::Duration> {
@@ -35,19 +34,5 @@ HOLDFAST_SHARD_MEMBERS(Figures, has_one_holder, tolerance, data, blocked, is_bou
 HOLDFAST_SHARD_MEMBERS(SavedRun, trial, seed, blocked)
 HOLDFAST_SHARD_MEMBERS(SavedForm, job, figures, witnesses, unfinished_job, bugs, corrections,
                        has_cut_job, has_cut_runs, has_promotion)
-}  // namespace holdfast::suite
-
-namespace holdfast::cli {
-
-struct TestShare {
-  search::SearchResult search = {};
-  suite::SavedForms forms = {};
-
-  void add(const TestShare& other) {
-    search.add(other.search);
-    forms.insert(other.forms.begin(), other.forms.end());
-  }
-};
 HOLDFAST_SHARD_MEMBERS(TestShare, search, forms)
-
-}  // namespace holdfast::cli
+}  // namespace holdfast::suite

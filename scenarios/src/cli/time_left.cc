@@ -22,15 +22,21 @@ std::string time_left_text(double seconds) {
   return fmt::format("; about {:.0f} h left", seconds / 3600);
 }
 
-TimeLeft::TimeLeft(std::uint64_t runs, unsigned jobs)
-    : runs_(runs), jobs_(jobs), earlier_steps_(driver_steps()) {}
+TimeLeft::TimeLeft(std::uint64_t effort, unsigned warm_up)
+    : expected_(static_cast<double>(effort)), warm_up_(warm_up), earlier_steps_(driver_steps()) {}
 
-void TimeLeft::count_run(Progress& progress, const std::string& before, const std::string& after) {
-  // The first run of each thread also starts its drivers, and so says nothing about the others.
-  if (++finished_ == jobs_ && driver_steps() > earlier_steps_) {
-    untimed_ = finished_;
+void TimeLeft::count(double effort) {
+  ++finished_;
+  const bool was_warm = done_ >= warm_up_;
+  done_ += effort;
+  if (!was_warm && done_ >= warm_up_ && driver_steps() > earlier_steps_) {
+    untimed_ = done_;
     start_ = std::chrono::steady_clock::now();
   }
+}
+
+void TimeLeft::count_run(Progress& progress, const std::string& before, const std::string& after) {
+  count(1);
 
   // A wait of a minute is long enough for a user to decide against it.
   const double left = seconds();
@@ -41,11 +47,9 @@ void TimeLeft::count_run(Progress& progress, const std::string& before, const st
 }
 
 double TimeLeft::seconds() const {
-  // The threads finish their runs at about the same time, so wait for one run of each.
-  const std::uint64_t timed = finished_ - untimed_;
-  if (timed < jobs_ || finished_ >= runs_) return 0;
-  return engine::seconds_since(start_) * static_cast<double>(runs_ - finished_) /
-         static_cast<double>(timed);
+  const double timed = done_ - untimed_;
+  if (timed < warm_up_ || done_ >= expected_) return 0;
+  return engine::seconds_since(start_) * (expected_ - done_) / timed;
 }
 
 }  // namespace holdfast::cli

@@ -199,7 +199,7 @@ std::optional<Gap> why_untested(const Coverage& coverage) {
 }
 
 std::optional<Gap> why_incomplete(const Coverage& coverage) {
-  if (coverage.stopped_at_bug) return std::nullopt;
+  if (coverage.has_ended_early) return std::nullopt;
   if (!coverage.was_planned) return Gap::not_planned;
   if (coverage.planned_not_run > 0) return Gap::runs_left;
   if (coverage.planned_unfinished > 0) return Gap::runs_too_long;
@@ -209,9 +209,9 @@ std::optional<Gap> why_incomplete(const Coverage& coverage) {
   return std::nullopt;
 }
 
-bool fails_as_a_whole(const Coverage& coverage, bool has_failing_finding, bool has_no_limits) {
+bool fails_as_a_whole(const Coverage& coverage, bool has_failing_part, bool has_no_limits) {
   if (has_no_limits || why_incomplete(coverage)) return true;
-  return !has_failing_finding && (coverage.stopped_at_bug || why_untested(coverage));
+  return !has_failing_part && (coverage.has_ended_early || why_untested(coverage));
 }
 
 }  // namespace holdfast::engine

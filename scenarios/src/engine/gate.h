@@ -95,9 +95,9 @@ bool fails_test(const model::Scenario& lock_file, const check::Finding& finding,
 // How far the search of a lock file has come.
 struct Coverage {
   Totals totals = {};
-  bool is_replay = false;       // Only saved findings ran.
-  bool stopped_at_bug = false;  // With --fail-fast, or at a bug that needs no fault.
-  bool was_planned = true;      // False if --budget or a signal ended the planning.
+  bool is_replay = false;        // Only saved findings ran.
+  bool has_ended_early = false;  // On purpose, because the test can no longer pass.
+  bool was_planned = true;       // False if --budget or a signal ended the planning.
   std::uint64_t unfinished_runs = 0;
   std::size_t planned = 0, planned_not_run = 0, planned_unfinished = 0;
   bool lacks_sites = false;  // The lock sent no command at which a fault could be tried.
@@ -130,7 +130,8 @@ inline bool lacks_limits(bool is_in_ci, bool has_baseline, bool has_requirement)
 }
 // Returns true if the test fails as a whole, whatever its findings and rows are. A test passes if
 // neither this, nor a finding, nor a row fails it. JUnit has one test case for each of those.
-bool fails_as_a_whole(const Coverage& coverage, bool has_failing_finding, bool has_no_limits);
+// `has_failing_part` says whether a finding or a row does.
+bool fails_as_a_whole(const Coverage& coverage, bool has_failing_part, bool has_no_limits);
 
 // -- `holdfast sweep`
 

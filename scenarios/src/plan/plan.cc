@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
+#include <ranges>
+#include <set>
 
 #include "scenarios/src/plan/application_trials.h"
 #include "scenarios/src/plan/call_sequences.h"
@@ -17,17 +20,24 @@ namespace {
 
 std::vector<PlannedTrial> lock_trials(const Subject& subject, const FaultFilter& filter) {
   const TrialParts parts(subject);
-  std::array sources{site_trials(subject, parts), situation_trials(subject, parts),
-                     sequence_trials(subject, parts), many_keys_trials(subject, parts),
-                     pair_trials(subject, parts, filter)};
-
-  // The workloads in which the sites were found are the first trials of their source.
-  std::vector<PlannedTrial> plan;
-  std::ranges::copy_if(sources.front(), std::back_inserter(plan), &PlannedTrial::has_sites);
-  std::erase_if(sources.front(), [](const PlannedTrial& one) { return one.has_sites; });
+  std::vector<PlannedTrial> plan, repetitions;
+  std::map<std::string, std::set<std::string>> commands_by_fault;
+  std::multimap<std::size_t, PlannedTrial> first_tries;  // The faults take turns.
+  for (PlannedTrial& one : site_trials(subject, parts)) {
+    std::set<std::string>& commands = commands_by_fault[one.fault];
+    if (!one.has_sites && commands.insert(one.command).second) {
+      first_tries.emplace(commands.size(), std::move(one));
+    } else {
+      (one.has_sites ? plan : repetitions).push_back(std::move(one));
+    }
+  }
   std::ranges::move(workload_trials(subject, parts), std::back_inserter(plan));
+  std::ranges::move(first_tries | std::views::values, std::back_inserter(plan));
   std::ranges::move(giving_up_trials(subject, parts), std::back_inserter(plan));
 
+  std::array sources{std::move(repetitions), situation_trials(subject, parts),
+                     sequence_trials(subject, parts), many_keys_trials(subject, parts),
+                     pair_trials(subject, parts, filter)};
   const std::size_t rounds = std::ranges::max_element(sources, {}, std::ranges::size)->size();
   for (std::size_t round = 0; round < rounds; ++round) {
     for (std::vector<PlannedTrial>& source : sources) {

@@ -1,12 +1,13 @@
 // The trials with which every search begins. They depend only on the lock and its servers:
 //
 // 1. Workloads without a placed fault, and under lasting conditions such as a dead minority.
-// 2. Each fault of a short menu at each site (see sites.h) of some of those workloads.
-// 3. The situations that no site leads to, such as a failover or a wrong clock. See situations.h.
-// 4. The short sequences of calls (call_sequences.h), and many keys at once (many_keys.h).
-// 5. A sample of the pairs of faults. See fault_pairs.h.
+// 2. Each fault of a short menu once at each command, and the calls that have to give up.
+// 3. The other sites (see sites.h) of those workloads.
+// 4. The situations that no site leads to, such as a failover or a wrong clock. See situations.h.
+// 5. The short sequences of calls (call_sequences.h), and many keys at once (many_keys.h).
+// 6. A sample of the pairs of faults. See fault_pairs.h.
 //
-// After the workloads, these sources take turns, so that the first bug comes early in any of them.
+// The last four sources take turns, so that the first bug comes early in any of them.
 #pragma once
 
 #include <cstdint>

@@ -99,6 +99,18 @@ Duration slowest_handover(const report::Record& record) {
   return Duration(slowest);
 }
 
+// Returns true if the command only reads, and comes before its process has named any lock, as
+// while a client starts. A fault there would make each run repeat that start. situations.cc has
+// such a run.
+bool is_part_of_start(const report::Record& record, const history::Message& command,
+                      const std::vector<FailpointHit>& hits) {
+  const auto first = std::ranges::find_if(hits, [&](const FailpointHit& hit) {
+    return hit.point.point == Failpoint::command_sent &&
+           hit.point.client == record.actor(command.client);
+  });
+  return !command.writes && first != hits.end() && command.sent < first->at;
+}
+
 // Sets the site's triggers. A failpoint survives more edits of the trial than a time does.
 void set_triggers(Site& site, const history::Message& command,
                   const std::vector<FailpointHit>& hits) {
@@ -128,6 +140,9 @@ Sites find_sites(const model::Scenario& scenario, SiteDetail detail, Duration pr
   const report::Record record(seen->history());
 
   std::vector<Occurrence> all = occurrences_in(record, detail);
+  std::erase_if(all, [&](const Occurrence& one) {
+    return is_part_of_start(record, *one.command.message, seen->hits);
+  });
   const auto sent_at = [](const Occurrence& one) { return one.command.message->sent; };
   std::ranges::stable_sort(all, {}, [&](const Occurrence& one) {
     return std::tuple(one.identity, sent_at(one) < preferred_from.count());

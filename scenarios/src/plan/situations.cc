@@ -62,6 +62,7 @@ class Situations : TrialParts {
     add_long_outages();
     add_wrong_clocks();
     add_crash_of_all_holders();
+    add_outage_at_start();
     return std::exchange(trials_, {});
   }
 
@@ -454,6 +455,14 @@ class Situations : TrialParts {
     add("long outage", load,
         on_masters(model::Partition{PartitionMode::refuse}, "A", after_warm_up_, outage));
     add("many errors", load, on_masters(rejected_writes(), "A", after_warm_up_, outage));
+  }
+
+  // Adds a trial in which B's process starts while the servers refuse it. Its code may then go on
+  // without them, or never recover. Such a start is repeated in each run, which can take seconds.
+  void add_outage_at_start() {
+    if (!scenario.lock.driver()) return;
+    add("outage at the start", contended({holder(90), waiter(25)}),
+        on_masters(model::Partition{PartitionMode::refuse}, "B", {.at = Ms()}, percent(50)));
   }
 
   void add_wrong_clocks() {

@@ -2,15 +2,18 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <re2/re2.h>
 
 #include <algorithm>
 #include <array>
+#include <boost/algorithm/string/erase.hpp>
 #include <chrono>
 #include <string_view>
 #include <vector>
 
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/driver_variables.h"
+#include "scenarios/src/model/read/config_files.h"
 
 namespace holdfast::replay {
 namespace {
@@ -117,6 +120,18 @@ std::string lock_change(const Library& library, const FullLockOptions& options,
   return pointer == "/abort_on_loss" ? "end the job when the lock reports its loss" : "";
 }
 
+// Returns the sentence for a setting that changes a directive in one of the user's files, or "".
+std::string directive_change(const model::Scenario& scenario, const std::string& pointer,
+                             const std::string& value) {
+  static const RE2 of_config("/servers/([^/]*)/config/([^/]*)");
+  std::string server, name;
+  if (!RE2::FullMatch(pointer, of_config, &server, &name)) return "";
+  const std::optional<model::Origin> at = origin_of_directive(scenario, server, name);
+  if (!at) return "";
+  return fmt::format("In {}:{}, change {} to {}.", at->file, at->line, name,
+                     boost::erase_all_copy(value, "\""));
+}
+
 // Returns the sentences for a resource with this protection, or "".
 std::string_view store_change(history::Protection protection) {
   switch (protection) {
@@ -168,6 +183,11 @@ std::string code_changes(const model::LockSpec& users_lock, const model::Scenari
   }
   if (!clauses.empty()) {
     sentences.push_back(fmt::format("In {}, {}.", library.name, fmt::join(clauses, "; ")));
+  }
+
+  for (const auto& [pointer, value] : settings) {
+    const std::string text = directive_change(fixed, pointer, value);
+    if (!text.empty() && std::ranges::count(sentences, text) == 0) sentences.push_back(text);
   }
 
   for (const model::GuardedSpec& resource : fixed.guarded) {

@@ -235,6 +235,15 @@ std::string use_aof_always(Edit& edit) {
   return "appendfsync always";
 }
 
+std::string use_no_eviction(Edit& edit) {
+  std::string change;
+  for (const ServerSpec& server : edit.scenario.servers) {
+    if (!server.has_config || server.evicts == model::Evicts::nothing) continue;
+    change = edit.set("/servers/" + server.name + "/config/maxmemory-policy", "noeviction");
+  }
+  return change;
+}
+
 std::string use_restart_delay(Edit& edit) {
   if (!edit.lock.is_built_in() || edit.scenario.cluster ||
       !edit.options.durable_nodes.value_or(edit.lock.nodes.size() == 1)) {
@@ -375,6 +384,8 @@ constexpr auto kRemedies = std::to_array<RemedyInfo>({
      is_promotion, /*may_refuse=*/true},
     {Remedy::aof_always, "AOF always", "Make every server sync each write to disk",
      "every write waits for the disk", use_aof_always, FixScope::option, is_server_crash},
+    {Remedy::no_eviction, "no eviction", "Keep the servers from evicting keys",
+     "a server whose memory is full rejects writes", use_no_eviction},
     {Remedy::restart_delay, "restart delay", "Keep a restarted server out of service for one TTL",
      "it grants no lock during that time", use_restart_delay, FixScope::option, is_server_crash},
     {Remedy::drift_allowance, "drift allowance", "Allow for more clock drift in the lease",

@@ -21,6 +21,7 @@ enum class Remedy : std::uint8_t {
   watchdog,
   wait,  // It can be applied repeatedly, and is stricter each time.
   aof_always,
+  no_eviction,
   restart_delay,
   drift_allowance,
   fencing,

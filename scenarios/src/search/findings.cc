@@ -101,7 +101,7 @@ std::uint64_t shrinking_runs(const plan::Subject& subject, const SearchResult& r
 }
 
 // Returns `options` with a should_stop() that also reports what is being done.
-SearchOptions reporting(SearchOptions options, const std::string& activity) {
+AnalysisOptions reporting(AnalysisOptions options, const std::string& activity) {
   options.should_stop = [activity, report = options.on_progress, stop = options.should_stop] {
     report(activity);
     return stop();
@@ -142,8 +142,8 @@ void explain_finding(const plan::Subject& subject, ExplainedExample& example) {
 }
 
 void shrink_and_explain(const plan::Subject& subject, const SearchResult& result,
-                        const SearchOptions& options, ExplainedExample& example) {
-  const SearchOptions shrinking = reporting(options, "shrinking " + example.finding.slug());
+                        const AnalysisOptions& options, ExplainedExample& example) {
+  const AnalysisOptions shrinking = reporting(options, "shrinking " + example.finding.slug());
   example.complete = false;
   if_time_remains([&] {
     static_cast<Example&>(example) =
@@ -179,7 +179,7 @@ std::string without_folders(std::string text) {
 }
 
 // Adds the text of a finding's file and, if there is a `judge`, its tested fixes.
-void complete_finding(const plan::Subject& subject, const SearchOptions& options,
+void complete_finding(const plan::Subject& subject, const AnalysisOptions& options,
                       const JudgeFix& judge, ExplainedExample& example) {
   const auto found = subject.parse(example.trial);
   HOLDFAST_CHECK(found.has_value());
@@ -227,7 +227,7 @@ void complete_finding(const plan::Subject& subject, const SearchOptions& options
 
 std::vector<ExplainedExample> analyse_examples(const plan::Subject& subject,
                                                const SearchResult& result,
-                                               const SearchOptions& options, Depth depth,
+                                               const AnalysisOptions& options, Depth depth,
                                                AnalysedExamples* earlier) {
   std::vector<ExplainedExample> findings;
   for (const auto& [key, one] : result.examples) {
@@ -257,7 +257,7 @@ std::vector<ExplainedExample> analyse_examples(const plan::Subject& subject,
 
 std::vector<ExplainedExample> make_findings(const plan::Subject& subject,
                                             const SearchResult& result,
-                                            const SearchOptions& options, Depth depth,
+                                            const AnalysisOptions& options, Depth depth,
                                             AnalysedExamples* earlier, const JudgeFix& judge) {
   std::vector<ExplainedExample> findings =
       merge_duplicates(subject, analyse_examples(subject, result, options, depth, earlier));

@@ -21,6 +21,13 @@ enum class Depth : std::uint8_t {
   all_fixes,      // Also test fixes for bugs and weaknesses. With a driver, only for bugs.
 };
 
+struct AnalysisOptions {
+  unsigned jobs = 1;
+  ShouldStop should_stop = [] { return false; };
+  // Called often, by several threads, with a text such as "shrinking bug-short-ttl".
+  std::function<void(const std::string&)> on_progress = [](const auto&) {};
+};
+
 // What make_findings() has shrunk and explained, by the example's Finding::key() and trial.
 using AnalysedExamples = std::map<std::pair<std::string, std::string>, ExplainedExample>;
 
@@ -36,7 +43,7 @@ using JudgeFix = std::function<void(const replay::Fix&, const check::Finding&, r
 // Calls for the same search can share `earlier`, so that no example is analysed twice.
 std::vector<ExplainedExample> make_findings(const plan::Subject& subject,
                                             const SearchResult& result,
-                                            const SearchOptions& options,
+                                            const AnalysisOptions& options,
                                             Depth depth = Depth::design_limits,
                                             AnalysedExamples* earlier = nullptr,
                                             const JudgeFix& judge = {});
@@ -44,7 +51,7 @@ std::vector<ExplainedExample> make_findings(const plan::Subject& subject,
 // Shrinks and explains each example. This first step of make_findings() can so be done in advance.
 std::vector<ExplainedExample> analyse_examples(const plan::Subject& subject,
                                                const SearchResult& result,
-                                               const SearchOptions& options, Depth depth,
+                                               const AnalysisOptions& options, Depth depth,
                                                AnalysedExamples* earlier);
 
 }  // namespace holdfast::search

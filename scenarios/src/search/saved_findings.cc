@@ -122,10 +122,10 @@ SavedFindings::SavedFindings(const plan::Subject& subject, const std::string& pa
   if (!problems.empty()) errors = problems.sorted();
 }
 
-SearchResult SavedFindings::replay(const SearchOptions& options) {
-  SearchResult result = search::replay(scenarios, options);
+SearchResult SavedFindings::replay(const plan::Subject& subject, const SearchOptions& options) {
+  SearchResult result = search::replay(subject, scenarios, options);
   std::erase_if(result.examples,
-                [&](const auto& entry) { return !options.ends_search(entry.second.finding); });
+                [&](const auto& entry) { return !fails(subject, options, entry.second.finding); });
   for (const auto& [group, example] : result.examples) {
     reproducing_[group] = scenarios.at(example.rank.trial_number).finding->file;
   }

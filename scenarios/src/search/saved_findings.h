@@ -18,8 +18,8 @@ class SavedFindings {
   // is in `parent` or, if that is empty, beside the lock file.
   SavedFindings(const plan::Subject& subject, const std::string& parent, const std::string& only);
 
-  // Replays the scenarios. Of their violations, keeps those for which options.ends_search is true.
-  SearchResult replay(const SearchOptions& options);
+  // Replays the scenarios. Of their violations, keeps those that fail the test.
+  SearchResult replay(const plan::Subject& subject, const SearchOptions& options);
 
   // Returns the file that reproduces the finding, and writes one if there is none. Replaces only an
   // earlier example of the same finding that this object has saved, and is safe while another

@@ -3,18 +3,40 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <atomic>
 #include <exception>
 #include <mutex>
 #include <ranges>
 
 #include "scenarios/src/model/fault_kinds.h"
-#include "scenarios/src/plan/plan.h"
 #include "scenarios/src/search/leads.h"
 #include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::search {
+
+// Remembers the leads that could only show a known bug of a failing test again. Thread-safe.
+class SpentLeads {
+ public:
+  bool contains(const check::Finding& lead) const {
+    const std::lock_guard lock(mutex_);
+    const auto found = bugs_.find(lead.key());
+    return found != bugs_.end() && found->second >= kEnoughBugs;
+  }
+
+  // Counts a follow-up that has a bug that is not accepted.
+  void count_bug(const check::Finding& lead) {
+    const std::lock_guard lock(mutex_);
+    ++bugs_[lead.key()];
+  }
+
+ private:
+  // The first follow-ups may show only a mild harm of the bug. Its id must name the worst.
+  static constexpr int kEnoughBugs = 5;
+
+  mutable std::mutex mutex_;
+  std::map<std::string, int> bugs_;  // By the Finding::key() of the lead.
+};
+
 namespace {
 
 void keep_best(SearchResult& result, Example example) {
@@ -61,8 +83,10 @@ struct TrialResult {
   std::exception_ptr error = nullptr;  // It counts only if the trial is not skipped.
   std::vector<FollowUp> follow_ups;    // See with_follow_ups().
 
-  bool ends(const SearchOptions& search) const {
-    return std::ranges::any_of(violations, search.ends_search);
+  bool ends_test(const plan::Subject& subject, const SearchOptions& options) const {
+    const auto is_failure = [&](const check::Finding& one) { return fails(subject, options, one); };
+    return options.ending == Ending::at_first_failure &&
+           std::ranges::any_of(violations, is_failure);
   }
 
   // Takes over the bugs of a run that was derived from this one.
@@ -79,32 +103,6 @@ struct TrialResult {
 struct FollowUp {
   check::Finding lead;
   TrialResult result;
-};
-
-// Remembers the leads that could only show a known bug of a failing test again. Thread-safe.
-class SpentLeads {
- public:
-  bool contains(const check::Finding& lead) const {
-    const std::lock_guard lock(mutex_);
-    const auto found = bugs_.find(lead.key());
-    return found != bugs_.end() && found->second >= kEnoughBugs;
-  }
-
-  // Counts those of the trial's follow-ups that have a bug that is not accepted.
-  void add(const TrialResult& trial, const SearchOptions& options) {
-    const auto fails = [&](const auto& one) { return one.is_bug() && !options.is_accepted(one); };
-    const std::lock_guard lock(mutex_);
-    for (const auto& [lead, result] : trial.follow_ups) {
-      if (std::ranges::any_of(result.violations, fails)) ++bugs_[lead.key()];
-    }
-  }
-
- private:
-  // The first follow-ups may show only a mild harm of the bug. Its id must name the worst.
-  static constexpr int kEnoughBugs = 5;
-
-  mutable std::mutex mutex_;
-  std::map<std::string, int> bugs_;  // By the Finding::key() of the lead.
 };
 
 // Adds the bugs of the trial's follow-ups to it. A thread that was ahead of the others may have
@@ -133,8 +131,7 @@ bool has_unknown_writer(const history::History& history, const check::Finding& f
 }
 
 Example example_of(const check::Finding& finding, const model::Scenario& scenario,
-                   const simulated::SimRun& run, const TrialSettings& trial,
-                   const SearchOptions& options) {
+                   const simulated::SimRun& run, const TrialSettings& trial, bool is_accepted) {
   const history::History& history = run.history();
   Example example{.trial = plan::trial_text(scenario),
                   .finding = finding,
@@ -144,7 +141,7 @@ Example example_of(const check::Finding& finding, const model::Scenario& scenari
   const std::uint64_t rarity = is_bug ? !finding.needs_no_fault : unusualness(scenario.faults);
   example.rank = {
       .is_inexact = !run.is_exact(),
-      .is_accepted = options.is_accepted(finding),
+      .is_accepted = is_accepted,
       .lacks_keys = !history.setup.evidence.server_keys || has_unknown_writer(history, finding),
       .has_second_cause = !is_bug && finding.is_overdetermined,
       .unusualness = finding.is_limit() ? 0 : rarity,
@@ -156,8 +153,8 @@ Example example_of(const check::Finding& finding, const model::Scenario& scenari
 }
 
 // Simulates one trial. It has no scenario if it exceeds a limit of the file format.
-TrialResult run_trial(const std::optional<model::Scenario>& scenario, const SearchOptions& options,
-                      TrialSettings trial) {
+TrialResult run_trial(const plan::Subject& subject, const std::optional<model::Scenario>& scenario,
+                      const SearchOptions& options, TrialSettings trial) {
   TrialResult result{.sum = {.totals = {.runs = 1}, .unfinished = 1}, .follow_ups = {}};
   if (!scenario) return result;
 
@@ -167,7 +164,7 @@ TrialResult run_trial(const std::optional<model::Scenario>& scenario, const Sear
   const auto& stalls = checked[check::Check::progress].findings;
   if (run.has_ended_stuck() && std::ranges::none_of(stalls, &check::Finding::is_bug)) {
     trial.ends_if_stuck = false;
-    return run_trial(scenario, options, trial);
+    return run_trial(subject, scenario, options, trial);
   }
 
   result.violations = engine::classify(*scenario, run, checked, options.check);
@@ -184,23 +181,25 @@ TrialResult run_trial(const std::optional<model::Scenario>& scenario, const Sear
   if (was_cut && !run.is_exact() && uses_drivers(*scenario)) {
     model::Scenario exact = *scenario;
     exact.shortcuts = {};
-    return run_trial(exact, options, trial);
+    return run_trial(subject, exact, options, trial);
   }
 
   add_coverage(*scenario, run.history(), checked, options, result.sum);
   for (const check::Finding& finding : result.violations) {
-    keep_best(result.sum, example_of(finding, *scenario, run, trial, options));
+    const bool is_accepted = !fails(subject, options, finding);
+    keep_best(result.sum, example_of(finding, *scenario, run, trial, is_accepted));
   }
 
-  // Follow the leads, until one of them ends the search.
+  // Follow the leads, until one of them ends the test.
+  const bool follows_leads = trial.follows_leads && options.follows_leads && !was_cut;
   for (const check::Finding& lead : result.violations) {
-    if (result.ends(options) || !trial.follows_leads || !options.follows_leads || was_cut) break;
+    if (!follows_leads || result.ends_test(subject, options)) break;
     if (lead.is_bug() || (trial.spent_leads && trial.spent_leads->contains(lead))) continue;
     const auto next = follow_lead(*scenario, run.history(), lead, options.filter);
     if (!next || !options.filter.allows_all(next->faults)) continue;
     const TrialSettings once{.index = trial.index, .seed = trial.seed, .follows_leads = false};
-    result.follow_ups.push_back({lead, run_trial(next, options, once)});
-    if (result.follow_ups.back().result.ends(options)) break;
+    result.follow_ups.push_back({lead, run_trial(subject, next, options, once)});
+    if (result.follow_ups.back().result.ends_test(subject, options)) break;
   }
 
   // A run that was cut short, as by a busy loop, counts as finished only if it found a violation
@@ -219,17 +218,17 @@ TrialResult run_planned(const plan::Subject& subject, const SearchOptions& optio
                         const plan::PlannedTrial& planned, std::uint64_t index,
                         const SpentLeads& spent) {
   const auto scenario = subject.scenario_of(planned.trial);
-  TrialResult result = run_trial(scenario, options,
+  TrialResult result = run_trial(subject, scenario, options,
                                  {.index = index,
                                   .seed = planned.trial.seed,
                                   .has_sites = planned.has_sites,
                                   .spent_leads = &spent});
 
-  if (!planned.error_path || result.ends(options)) return result;
+  if (!planned.error_path || result.ends_test(subject, options)) return result;
   for (const plan::Trial& deeper : planned.error_path()) {
     if (!options.filter.allows_all(deeper.faults) || options.filter.max_faults < 2) continue;
-    const TrialResult next =
-        run_trial(subject.scenario_of(deeper), options, {.index = index, .spent_leads = &spent});
+    const TrialResult next = run_trial(subject, subject.scenario_of(deeper), options,
+                                       {.index = index, .spent_leads = &spent});
     result.add_bugs_of(next);
     std::ranges::copy(next.follow_ups, std::back_inserter(result.follow_ups));
   }
@@ -289,168 +288,116 @@ TrialResult confirmed(TrialResult trial, const SearchResult& known,
 }
 
 // Adds the trial with the number `index` to `result`.
-void add_trial(const SearchOptions& options, std::uint64_t index, TrialResult trial,
-               SearchResult& result) {
+void add_trial(std::uint64_t index, const TrialResult& trial, SearchResult& result) {
   result.add(trial.sum);
-  if (index < result.planned.size()) {
-    PlannedRun& planned = result.planned[index];
-    planned.state = trial.state;
-    if (!trial.violations.empty()) planned.worst = trial.violations.front().slug();
-  }
+  if (index >= result.planned.size()) return;
+  PlannedRun& planned = result.planned[index];
+  planned.state = trial.state;
+  if (!trial.violations.empty()) planned.worst = trial.violations.front().slug();
+}
 
-  options.on_run(trial.violations);
-  if (std::ranges::any_of(trial.violations, &check::Finding::is_bug)) options.on_bug(result);
-  const auto ends_search = [&](const auto& entry) {
-    return options.ends_search(entry.second.finding) && !result.may_be_named_later(entry.second);
+// Runs those trials of the search for whose number `is_wanted` is true.
+SearchResult run_where(const plan::Subject& subject, const SearchOptions& options,
+                       const std::function<bool(const Search&, std::uint64_t)>& is_wanted) {
+  std::optional<Search> search;
+  const auto make_plan = [&] {
+    search.emplace(subject, options, plan::plan_trials(subject, options.filter));
   };
-  if (std::ranges::any_of(result.is_replay ? trial.sum.examples : result.examples, ends_search)) {
-    result.early_end = EarlyEnd::first_bug;
+  if (!util::run_unless(options.should_stop, make_plan)) return {.was_planned = false};
+
+  SearchResult result = search->empty_result();
+  const auto run = [&](std::uint64_t number) {
+    return is_wanted(*search, number) ? search->run(number) : nullptr;
+  };
+  const auto add = [&](std::uint64_t, const Search::AddTrial& add_to) {
+    return !add_to || add_to(result) ? engine::Next::go_on : engine::Next::stop;
+  };
+  engine::run_trials(search->size(), {options.jobs, {}, options.should_stop}, run, add);
+  return result;
+}
+
+}  // namespace
+
+bool fails(const plan::Subject& subject, const SearchOptions& options,
+           const check::Finding& finding) {
+  // The name of a saved finding's scenario ends with its Finding::slug().
+  const bool is_asked_for =
+      !options.asked_for.empty() && options.asked_for.ends_with("-" + finding.slug());
+  return engine::fails_test(subject.scenario, finding, options.is_strict, is_asked_for);
+}
+
+// A random trial depends too much on its timing to be confirmed after a waiter has slept.
+Search::Search(const plan::Subject& subject, SearchOptions options,
+               std::vector<plan::PlannedTrial> plan)
+    : subject_(subject),
+      options_(std::move(options)),
+      exact_(with_shortcuts(subject, {})),
+      awake_(with_shortcuts(subject, {subject.shortcuts.has_late_timers})),
+      plan_(std::move(plan)),
+      spent_leads_(std::make_unique<SpentLeads>()) {
+  if (size() > plan_.size()) {
+    further_ = plan::further_trials(awake_, options_.filter, options_.seed);
   }
 }
 
-// The trials of one search, which are numbered: first the planned ones, and then the further ones.
-class Search {
- public:
-  // Throws like SimRun::run().
-  Search(const plan::Subject& subject, const SearchOptions& options,
-         std::vector<plan::PlannedTrial> plan)
-      : subject_(subject), options_(options), plan_(std::move(plan)) {
-    HOLDFAST_CHECK(options.interlude.count == 0 || options.share.stride == 1);
-    const bool goes_on = options.has_random_runs && options.runs > plan_.size();
-    if (goes_on) further_ = plan::further_trials(awake_, options.filter, options.seed);
+Search::~Search() = default;
 
-    if (!plan_.empty()) result_.exercise = plan_.front().exercise;
-    for (const plan::PlannedTrial& one : plan_) {
-      result_.planned.push_back({one.site, one.command, one.fault, one.is_large});
+SearchResult Search::empty_result() const {
+  SearchResult result;
+  if (!plan_.empty()) result.exercise = plan_.front().exercise;
+  for (const plan::PlannedTrial& one : plan_) {
+    result.planned.push_back({one.site, one.command, one.fault, one.is_large});
+  }
+
+  const auto shows_site = [this](const plan::PlannedTrial& one) {
+    return subject_.scenario.application ? one.has_sites : !one.site.empty();
+  };
+  result.lacks_sites = !options_.filter.removes_planned_trials() && !plan_.empty() &&
+                       std::ranges::none_of(plan_, shows_site);
+  return result;
+}
+
+Search::AddTrial Search::run(std::uint64_t number) {
+  const auto simulate = [this, number](bool is_exact) {
+    if (number < plan_.size()) {
+      return run_planned(is_exact ? exact_ : subject_, options_, plan_[number].completed(), number,
+                         *spent_leads_);
     }
-  }
+    const plan::Trial trial = further_(number - plan_.size());
+    return run_trial(subject_, (is_exact ? exact_ : awake_).scenario_of(trial), options_,
+                     {.index = number, .seed = trial.seed, .spent_leads = spent_leads_.get()});
+  };
 
-  SearchResult run() && {
-    options_.on_plan(plan_.size());
-    const std::uint64_t interlude = options_.interlude.count;
-    const std::uint64_t count = std::min<std::uint64_t>(
-        options_.runs, options_.has_random_runs ? UINT64_MAX - interlude : plan_.size());
-    const auto first_fault = std::ranges::find_if(
-        plan_, [](const plan::PlannedTrial& one) { return !one.trial.faults.empty(); });
-    const auto before = std::min(count, static_cast<std::uint64_t>(first_fault - plan_.begin()));
-
-    const auto run_one = [&](std::uint64_t number) {
-      if (number < before) return run_numbered(number);
-      return number - before < interlude ? run_interlude(number - before)
-                                         : run_numbered(number - interlude);
-    };
-    engine::run_in_order(count + interlude, {options_.jobs, options_.share, options_.should_stop},
-                         run_one);
-    if (skips_faults_ && result_.early_end != EarlyEnd::first_bug) {
-      result_.early_end = EarlyEnd::bug_without_fault;
-    }
-
-    const auto shows_site = [this](const plan::PlannedTrial& one) {
-      return subject_.scenario.application ? one.has_sites : !one.site.empty();
-    };
-    result_.lacks_sites = !options_.filter.removes_planned_trials() && !plan_.empty() &&
-                          std::ranges::none_of(plan_, shows_site);
-    return std::move(result_);
-  }
-
- private:
-  bool is_skipped(std::uint64_t index) const {
-    if (index >= plan_.size()) return skips_faults_;
-    const plan::PlannedTrial& planned = plan_[index];
-    return (skips_faults_ && !planned.trial.faults.empty()) || !options_.is_wanted(planned);
-  }
-
-  engine::AddResult run_numbered(std::uint64_t index) {
-    TrialResult trial;
-    if (!is_skipped(index)) {
-      trial = result_or_error([&] { return simulate(index, /*is_exact=*/false); });
-    }
-    return [this, index, made = std::move(trial)]() mutable { return add(index, std::move(made)); };
-  }
-
-  // A thread that is ahead of the others may begin the interlude before that is ruled out.
-  engine::AddResult run_interlude(std::uint64_t number) const {
-    const auto should_stop = [this, outer = util::stop_condition()] {
-      return skips_faults_ || outer();
-    };
-    engine::AddResult result;
-    try {
-      util::run_unless(should_stop, [&] { result = options_.interlude.run(number); });
-    } catch (const std::exception&) {
-      result = engine::rethrowing(std::current_exception());
-    }
-    if (!result && !skips_faults_) throw util::Stopped();
-    return [this, result] { return skips_faults_ ? engine::Next::go_on : result(); };
-  }
-
-  TrialResult simulate(std::uint64_t index, bool is_exact) const {
-    if (index < plan_.size()) {
-      return run_planned(is_exact ? exact_ : subject_, options_, plan_[index].completed(), index,
-                         spent_leads_);
-    }
-    const plan::Trial trial = further_(index - plan_.size());
-    return run_trial((is_exact ? exact_ : awake_).scenario_of(trial), options_,
-                     {.index = index, .seed = trial.seed, .spent_leads = &spent_leads_});
-  }
-
-  engine::Next add(std::uint64_t index, TrialResult trial) {
-    if (is_skipped(index)) return index < plan_.size() ? engine::Next::go_on : engine::Next::stop;
+  TrialResult made = result_or_error([&] { return simulate(/*is_exact=*/false); });
+  return [this, number, simulate, trial = std::move(made)](SearchResult& result) mutable {
     if (trial.error) std::rethrow_exception(trial.error);
-
     bool was_stopped = false;
-    trial = confirmed(with_follow_ups(std::move(trial), spent_leads_), result_, [&] {
+    trial = confirmed(with_follow_ups(std::move(trial), *spent_leads_), result, [&] {
       TrialResult again;
-      was_stopped = !util::run_unless(options_.should_stop,
-                                      [&] { again = simulate(index, /*is_exact=*/true); });
+      was_stopped =
+          !util::run_unless(options_.should_stop, [&] { again = simulate(/*is_exact=*/true); });
       return with_follow_ups(std::move(again));
     });
-    if (was_stopped) return engine::Next::stop;
+    if (was_stopped) return false;
 
     // A second plan is worth its time only for what could fail the test.
     std::erase_if(trial.sum.unconfirmed, [&](const Example& one) {
-      return index >= plan_.size() || (options_.filter.only_for_bugs && !one.finding.is_bug());
+      return number >= plan_.size() || (options_.filter.only_for_bugs && !one.finding.is_bug());
     });
-    if (std::ranges::any_of(trial.violations, options_.ends_faults)) skips_faults_ = true;
-    if (options_.ends_once_failed) spent_leads_.add(trial, options_);
-    const auto is_busy_loop = [](const auto& one) { return one.is(check::Cause::busy_loop); };
-    const bool hides_sites = index < plan_.size() && plan_[index].has_sites &&
-                             trial.state == PlannedRun::State::unfinished &&
-                             std::ranges::any_of(trial.violations, is_busy_loop);
-    add_trial(options_, index, std::move(trial), result_);
-
-    if (options_.ends_once_failed && !result_.stopped_at_bug() && index + 1 < plan_.size()) {
-      if (count_runs_after_bug() >= kRunsAfterBug) result_.early_end = EarlyEnd::no_new_bug;
-      if (hides_sites) result_.early_end = EarlyEnd::busy_loop;
+    const auto is_failing_bug = [this](const check::Finding& one) {
+      return one.is_bug() && fails(subject_, options_, one);
+    };
+    const bool spends_leads =
+        options_.ending != Ending::after_all_runs && !options_.has_random_runs;
+    for (const auto& [lead, followed] : trial.follow_ups) {
+      if (spends_leads && std::ranges::any_of(followed.violations, is_failing_bug)) {
+        spent_leads_->count_bug(lead);
+      }
     }
-    return result_.stopped_at_bug() ? engine::Next::stop : engine::Next::go_on;
-  }
-
-  // Returns how many trials have followed the last that gave a failing bug a new id, or 0 if there
-  // is no such bug. Call this after each trial.
-  std::uint64_t count_runs_after_bug() {
-    for (const Example& example : result_.examples | std::views::values) {
-      const bool fails = example.finding.is_bug() && !options_.is_accepted(example.finding);
-      if (fails && failing_ids_.insert(example.id()).second) last_new_bug_ = result_.totals.runs;
-    }
-    return failing_ids_.empty() ? 0 : result_.totals.runs - last_new_bug_;
-  }
-
-  const plan::Subject& subject_;
-  const SearchOptions& options_;
-  const plan::Subject exact_ = with_shortcuts(subject_, {});
-  // A random trial depends too much on its timing to be confirmed after a waiter has slept.
-  const plan::Subject awake_ = with_shortcuts(subject_, {subject_.shortcuts.has_late_timers});
-  const std::vector<plan::PlannedTrial> plan_;
-  plan::FurtherTrials further_;
-
-  SearchResult result_;
-  SpentLeads spent_leads_;
-  std::set<std::string> failing_ids_;
-  std::uint64_t last_new_bug_ = 0;  // In runs.
-  std::atomic<bool> skips_faults_ = false;
-};
-
-}  // namespace
+    add_trial(number, trial, result);
+    return true;
+  };
+}
 
 void SearchResult::add(const SearchResult& other) {
   totals.add(other.totals);
@@ -484,7 +431,7 @@ bool SearchResult::may_be_named_later(const Example& example) const {
 engine::Coverage SearchResult::coverage() const {
   return {.totals = totals,
           .is_replay = is_replay,
-          .stopped_at_bug = stopped_at_bug(),
+          .has_ended_early = has_ended_early(),
           .was_planned = was_planned,
           .unfinished_runs = unfinished,
           .planned = planned.size(),
@@ -548,39 +495,13 @@ std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults) {
 }
 
 SearchResult search(const plan::Subject& subject, const SearchOptions& options) {
-  std::optional<Search> planned;
-  const auto make_plan = [&] {
-    planned.emplace(subject, options, plan::plan_trials(subject, options.filter));
-  };
-  if (!util::run_unless(options.should_stop, make_plan)) return {.was_planned = false};
-  return std::move(*planned).run();
-}
-
-std::optional<SearchResult> search_without_waiting(const plan::Subject& subject,
-                                                   bool ends_at_first) {
-  const auto fails = [&](const check::Finding& one) {
-    return one.is_bug() && one.needs_no_fault && !subject.accepts(one);
-  };
-  SearchOptions options{.jobs = engine::team_size(), .should_stop = util::stop_condition()};
-  options.follows_leads = false;  // A lead asks for a long wait.
-  options.has_random_runs = false;
-  options.ends_search = [&](const auto& one) { return ends_at_first && fails(one); };
-  options.ends_faults = fails;
-  options.is_accepted = [&](const auto& one) { return subject.accepts(one); };
-  options.ends_once_failed = true;
-
-  SearchResult result = Search(subject, options, plan::trials_without_waiting(subject)).run();
-  if (std::ranges::none_of(result.examples | std::views::values, fails, &Example::finding)) {
-    return std::nullopt;
-  }
-  result.lacks_sites = false;  // It has not looked for any.
-  return result;
+  return run_where(subject, options, [](const Search&, std::uint64_t) { return true; });
 }
 
 void search_for_unconfirmed(const plan::Subject& subject, SearchOptions options,
                             SearchResult& result) {
   const auto is_known = [&](const Example& one) { return is_covered(one, result); };
-  if (result.stopped_at_bug() || std::ranges::all_of(result.unconfirmed, is_known)) return;
+  if (result.has_ended_early() || std::ranges::all_of(result.unconfirmed, is_known)) return;
 
   // The pairs share one PlannedTrial::fault, so the kinds of their faults tell them apart.
   std::map<std::string, plan::FaultFilter> doubted;
@@ -591,15 +512,16 @@ void search_for_unconfirmed(const plan::Subject& subject, SearchOptions options,
     plan::FaultFilter& filter = doubted[result.planned.at(example.rank.trial_number).fault];
     for (const auto& fault : scenario->faults) filter.kinds.emplace(kind_of(fault).name());
   }
-  options.is_wanted = [&](const plan::PlannedTrial& one) {
+  const auto is_doubted = [&](const Search& search, std::uint64_t number) {
+    const plan::PlannedTrial& one = search.plan().at(number);
     const auto found = doubted.find(one.fault);
     const std::vector<model::FaultSpec>& faults = one.trial.faults;
     return found != doubted.end() && (faults.empty() || found->second.allows(faults.front()));
   };
 
   options.has_random_runs = false;
-  options.on_run = [&](const auto&) { options.on_progress("repeating some runs with every poll"); };
-  for (const auto& [key, example] : search(with_shortcuts(subject, {}), options).examples) {
+  const SearchResult exact = run_where(with_shortcuts(subject, {}), options, is_doubted);
+  for (const auto& [key, example] : exact.examples) {
     if (!is_known(example)) keep_best(result, example);
   }
 }
@@ -614,7 +536,7 @@ void confirm_design_limits(const plan::Subject& subject, const SearchOptions& op
 
   const auto repeat = [&](std::uint64_t i) {
     const Example& example = unconfirmed[i];
-    return with_follow_ups(run_trial(subject.parse(example.trial), options,
+    return with_follow_ups(run_trial(subject, subject.parse(example.trial), options,
                                      {.index = example.rank.trial_number, .seed = example.seed}));
   };
   const auto add = [&](std::uint64_t, const TrialResult& repeated) {
@@ -624,37 +546,39 @@ void confirm_design_limits(const plan::Subject& subject, const SearchOptions& op
   engine::run_trials(unconfirmed.size(), {options.jobs, {}, options.should_stop}, repeat, add);
 }
 
-void add_bugs_of_run(const model::Scenario& scenario, std::uint64_t seed,
-                     const SearchOptions& options, SearchResult& result) {
+void add_bugs_of_run(const plan::Subject& subject, const model::Scenario& scenario,
+                     std::uint64_t seed, const SearchOptions& options, SearchResult& result) {
   if (seed > kSeedsPerFinding) {
     for (seed = 1; seed <= kSeedsPerFinding; ++seed) {
-      add_bugs_of_run(scenario, seed, options, result);
+      add_bugs_of_run(subject, scenario, seed, options, result);
     }
     return;
   }
 
-  const TrialResult run = run_trial(
-      scenario, options, {.index = result.totals.runs, .seed = seed, .follows_leads = false});
+  const TrialResult run =
+      run_trial(subject, scenario, options,
+                {.index = result.totals.runs, .seed = seed, .follows_leads = false});
   for (const auto& [key, example] : run.sum.examples) {
     if (example.finding.is_bug()) keep_best(result, example);
   }
 }
 
-SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchOptions& options) {
+SearchResult replay(const plan::Subject& subject, const std::vector<model::Scenario>& scenarios,
+                    SearchOptions options) {
+  options.ending = Ending::at_first_failure;
   SearchResult result{.is_replay = true};
   for (const model::Scenario& scenario : scenarios) {
     const std::size_t index = result.planned.size();
     result.planned.push_back({"", "", scenario.name});
     const auto run = [&](std::uint64_t number) {
-      return with_follow_ups(
-          run_trial(scenario, options, {index, 1 + number, /*has_sites=*/scenario.faults.empty()}));
+      return with_follow_ups(run_trial(subject, scenario, options,
+                                       {index, 1 + number, /*has_sites=*/scenario.faults.empty()}));
     };
-    const auto add = [&](std::uint64_t, TrialResult trial) {
-      add_trial(options, index, std::move(trial), result);
-      return result.stopped_at_bug() ? engine::Next::stop : engine::Next::go_on;
+    const auto add = [&](std::uint64_t, const TrialResult& trial) {
+      add_trial(index, trial, result);
+      return trial.ends_test(subject, options) ? engine::Next::stop : engine::Next::go_on;
     };
     engine::run_trials(scenario.seeds, {.should_stop = options.should_stop}, run, add);
-    result.early_end = EarlyEnd::none;
   }
   return result;
 }

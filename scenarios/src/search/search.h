@@ -10,13 +10,14 @@
 // of each is repeated, by confirm_design_limits().
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <limits>
 #include <map>
+#include <memory>
 #include <optional>
-#include <set>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -24,7 +25,7 @@
 #include "scenarios/src/engine/classify.h"
 #include "scenarios/src/engine/gate.h"
 #include "scenarios/src/engine/runner.h"
-#include "scenarios/src/plan/random_faults.h"
+#include "scenarios/src/plan/plan.h"
 
 namespace holdfast::search {
 
@@ -33,60 +34,37 @@ using engine::ShouldStop;
 // A finding's violation occurs with one of the seeds from 1 to this.
 inline constexpr std::uint64_t kSeedsPerFinding = 10;
 
-// In 26 broken locks, four of seven further bugs came within this many runs of an earlier one. The
-// next test finds the others, once the first are fixed.
-inline constexpr std::uint64_t kRunsAfterBug = 100;
-
 // Thrown for an example from a forged shard, or from a driver that is not deterministic.
 struct NotReproducible : std::runtime_error {
   NotReproducible()
       : std::runtime_error("a violation did not occur again when its run was repeated") {}
 };
 
-struct SearchResult;
-
-// Other work that takes its turn among the trials, and so shares their threads. It comes after the
-// workloads without a fault, unless those end the search or its faults. See engine::run_in_order().
-struct Interlude {
-  std::uint64_t count = 0;
-  engine::RunTrial run = {};
+// When a test that can no longer pass is to end. suite/stop_rule.h has the rule.
+enum class Ending : std::uint8_t {
+  after_all_runs,
+  once_failed,       // The search then soon stops following the leads to a known bug.
+  at_first_failure,  // A trial that has failed then follows no lead.
 };
 
 struct SearchOptions {
   plan::FaultFilter filter = {};
   // If set, other violations are ignored.
   std::optional<check::Check> check = {};
-  std::uint64_t seed = 1;  // Selects the random trials.
-  // The search runs the trials of `share` below `runs`.
-  std::uint64_t runs = std::numeric_limits<std::int64_t>::max();
-  engine::Share share = {};
-  Interlude interlude = {};  // Not together with a `share`.
+  std::uint64_t seed = 1;                                         // Selects the random trials.
+  std::uint64_t runs = std::numeric_limits<std::int64_t>::max();  // The most trials.
   unsigned jobs = 1;
   ShouldStop should_stop = [] { return false; };
-  // The other planned trials are left out.
-  std::function<bool(const plan::PlannedTrial&)> is_wanted = [](const auto&) { return true; };
   bool follows_leads = true;
   bool has_random_runs = true;  // Random trials follow the planned ones.
-  // The search ends with the first trial that has a finding for which this returns true. It goes on
-  // if the finding's cause is unknown and a later trial is likely to name it.
-  std::function<bool(const check::Finding&)> ends_search = [](const auto&) { return false; };
-  // After a finding for which this returns true, only the planned trials without a fault run.
-  std::function<bool(const check::Finding&)> ends_faults = [](const auto&) { return false; };
-  // If true, a search that can no longer pass ends early. It ends once kRunsAfterBug trials have
-  // shown no new bug that is not accepted, and soon stops following the leads to such a bug. It
-  // ends at once if a busy loop hides the commands at which it would place faults.
-  bool ends_once_failed = false;
-  std::function<bool(const check::Finding&)> is_accepted = [](const auto&) { return false; };
-  std::function<void(std::size_t planned_runs)> on_plan = [](std::size_t) {};
-  // Called for each run in order, by one thread at a time, with the violations that count as
-  // findings.
-  std::function<void(const std::vector<check::Finding>&)> on_run = [](const auto&) {};
-  // Called after on_run() if the run had a bug, with the result so far. The search waits for it.
-  std::function<void(const SearchResult&)> on_bug = [](const auto&) {};
-  // Called often after the search, by several threads, with a text such as "shrinking
-  // bug-short-ttl".
-  std::function<void(const std::string&)> on_progress = [](const auto&) {};
+  Ending ending = Ending::after_all_runs;
+  bool is_strict = false;      // Weaknesses and design limits also fail the test.
+  std::string asked_for = {};  // The name of a saved finding that the user has passed by its path.
 };
+
+// Returns true if the finding fails the subject's test.
+bool fails(const plan::Subject& subject, const SearchOptions& options,
+           const check::Finding& finding);
 
 // Of the examples with the same Finding::key(), the one with the lowest rank is kept. The members
 // are compared in their order. A bug is printed as soon as it is found, so only an example that
@@ -136,13 +114,13 @@ struct PlannedRun {
   std::string worst = {};  // The Finding::slug() of its first violation, if it had one.
 };
 
-// Why a search has left out planned trials on purpose. See the members of SearchOptions.
+// Why a test has left out planned trials or rows on purpose. See suite/stop_rule.h.
 enum class EarlyEnd : std::uint8_t {
   none,
-  first_bug,          // ends_search
-  bug_without_fault,  // ends_faults
-  no_new_bug,         // ends_once_failed
-  busy_loop,          // Likewise.
+  first_failure,
+  bug_without_fault,
+  no_new_bug,
+  busy_loop
 };
 
 struct SearchResult {
@@ -161,7 +139,7 @@ struct SearchResult {
   EarlyEnd early_end = EarlyEnd::none;
   bool is_replay = false;  // No trial was planned, and only given runs were made.
 
-  bool stopped_at_bug() const { return early_end != EarlyEnd::none; }
+  bool has_ended_early() const { return early_end != EarlyEnd::none; }
   void add(const SearchResult& other);
   std::size_t count(PlannedRun::State state) const;
   // Returns true if the example has no cause, and a planned run that is still to come may name one.
@@ -169,7 +147,7 @@ struct SearchResult {
   engine::Coverage coverage() const;
   std::string gap_text(engine::Gap gap) const;  // With advice where there is any.
   // Returns why some planned trials were not tested. Returns "" if
-  // all were tested, or if the search has stopped at a bug.
+  // all were tested, or if the test has ended early.
   std::string why_incomplete() const;
 };
 
@@ -179,13 +157,44 @@ struct SearchResult {
 std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults);
 inline constexpr std::uint64_t kMostUnusual = 5;
 
-SearchResult search(const plan::Subject& subject, const SearchOptions& options);
+class SpentLeads;
 
-// Runs plan::trials_without_waiting(), which need no shortcuts. Returns nullopt unless they show a
-// bug that is not accepted. That takes the place of a search, and ends it as a bug without a fault
-// does or, if `ends_at_first`, at once. Throws like SimRun::run().
-std::optional<SearchResult> search_without_waiting(const plan::Subject& subject,
-                                                   bool ends_at_first);
+// The trials of one search, which are numbered: first the planned ones, and then the further ones.
+// Its user decides which of them run, and when to stop.
+class Search {
+ public:
+  // Adds a trial to a result. Returns false if options.should_stop() has prevented that. Throws
+  // like SimRun::run(), also for the trial itself. Call these in the order of the trials.
+  using AddTrial = std::function<bool(SearchResult&)>;
+
+  // `subject` must outlive the search. Throws like SimRun::run().
+  Search(const plan::Subject& subject, SearchOptions options, std::vector<plan::PlannedTrial> plan);
+  Search(const Search&) = delete;
+  Search& operator=(const Search&) = delete;
+  ~Search();
+
+  const std::vector<plan::PlannedTrial>& plan() const { return plan_; }
+  // Returns how many trials the options allow: planned ones, and all.
+  std::uint64_t planned() const { return std::min<std::uint64_t>(options_.runs, plan_.size()); }
+  std::uint64_t size() const { return options_.has_random_runs ? options_.runs : planned(); }
+  bool has_faults(std::uint64_t number) const {
+    return number >= plan_.size() || !plan_[number].trial.faults.empty();
+  }
+
+  SearchResult empty_result() const;
+  AddTrial run(std::uint64_t number);  // Thread-safe.
+
+ private:
+  const plan::Subject& subject_;
+  const SearchOptions options_;
+  const plan::Subject exact_, awake_;  // With fewer shortcuts.
+  const std::vector<plan::PlannedTrial> plan_;
+  plan::FurtherTrials further_;
+  const std::unique_ptr<SpentLeads> spent_leads_;
+};
+
+// Runs all trials that the options allow, until options.should_stop() is true.
+SearchResult search(const plan::Subject& subject, const SearchOptions& options);
 
 // Looks for the findings of `result.unconfirmed` that no example covers, in a plan that is made
 // and run exactly. A fault that counts commands may have missed its command without that. So only
@@ -201,10 +210,11 @@ void confirm_design_limits(const plan::Subject& subject, const SearchOptions& op
 // Simulates a run that is no trial of the search, and adds its bugs to `result`. An example that
 // the search has found itself is preferred. A saved finding cannot have a seed above
 // kSeedsPerFinding, so the seeds up to that take the place of a higher one.
-void add_bugs_of_run(const model::Scenario& scenario, std::uint64_t seed,
-                     const SearchOptions& options, SearchResult& result);
+void add_bugs_of_run(const plan::Subject& subject, const model::Scenario& scenario,
+                     std::uint64_t seed, const SearchOptions& options, SearchResult& result);
 
-// Simulates each scenario with its seeds, until one has a violation for options.ends_search.
-SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchOptions& options);
+// Simulates each scenario with its seeds, until one of them fails the test.
+SearchResult replay(const plan::Subject& subject, const std::vector<model::Scenario>& scenarios,
+                    SearchOptions options);
 
 }  // namespace holdfast::search

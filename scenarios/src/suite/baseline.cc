@@ -381,10 +381,13 @@ bool is_of_other_version(const Baseline& baseline) {
   return recorded == baseline.versions.end() || recorded->second != Json(HOLDFAST_VERSION).dump();
 }
 
-bool is_blocked_longer(Duration now, Duration before, Duration retry) {
-  if (before >= kUntilRepaired) return now > before;
+Duration longest_alike(Duration before, Duration retry) {
   // Rounding can make two times that are nearly equal differ by one step.
-  return now > before + before / 10 + std::max<Duration>(check::kPolls * retry, Ms(100));
+  return before + before / 10 + std::max<Duration>(check::kPolls * retry, Ms(100));
+}
+
+bool is_blocked_longer(Duration now, Duration before, Duration retry) {
+  return now > (before >= kUntilRepaired ? before : longest_alike(before, retry));
 }
 
 std::vector<std::string> differences(const Subject& subject, Duration work,

@@ -50,9 +50,11 @@ bool is_from_later_version(const std::string& text);
 // Returns true unless this version of Holdfast has recorded `baseline`.
 bool is_of_other_version(const Baseline& baseline);
 
-// Returns true if the blocked time `now` exceeds `before` by more than the measurement's
-// resolution. That is a few of a waiter's `retry` delays, plus a tenth for the timers of servers
-// and clients.
+// Returns the longest blocked time that exceeds `before`, which must be finite, only by the
+// measurement's resolution. That is a few of a waiter's `retry` delays, plus a tenth for the timers
+// of servers and clients.
+Duration longest_alike(Duration before, Duration retry);
+// Returns true if the blocked time `now` exceeds `before` by more than that.
 bool is_blocked_longer(Duration now, Duration before, Duration retry);
 
 // Returns the settings and versions that differ from those of the baseline, each as in

@@ -2,70 +2,72 @@
 // threads and shards can share them as they share the trials of a search.
 #pragma once
 
-#include <atomic>
 #include <deque>
 #include <optional>
-#include <set>
 #include <vector>
 
-#include "scenarios/src/suite/baseline.h"
+#include "scenarios/src/suite/test_setup.h"
 
 namespace holdfast::suite {
 
-// The functions that simulate throw like SimRun::run().
+// The functions that simulate throw like SimRun::run(). Only those that say so are thread-safe.
 class TableMaker {
  public:
-  // Plans the rows in `only`, or all if that is empty. The subject must be no application. It and
-  // the baseline must outlive this object.
-  TableMaker(const plan::Subject& subject, Job job, const std::set<Row>& only,
-             const std::optional<Baseline>& baseline, const plan::FaultFilter& filter,
-             bool is_recording);
+  // The subject must be no application. `setup` must outlive this object.
+  explicit TableMaker(const TestSetup& setup);
 
-  std::size_t rows() const;
-  std::uint64_t forms() const { return queue_.size(); }
-  // Returns how many forms answer the file's "survives" and "max_blocked". They are the first.
-  std::uint64_t required_forms() const { return required_forms_; }
+  // Returns the rows of the test that have forms: the one without a fault, and then the others,
+  // the quickest first.
+  std::vector<Row> rows() const;
+  std::size_t shown_rows() const;
+  // Returns the numbers of the forms that the rows still lack, in the best order to measure them.
+  std::vector<std::uint64_t> missing_forms(const std::vector<Row>& rows) const;
   // Returns the forms of a shard. All shards get about the same effort.
   std::vector<std::uint64_t> forms_in(engine::Share share) const;
   double effort(std::uint64_t form) const;  // See RowPlan::Form.
 
-  // Measures a form, or takes it from `saved` if that has it and its runs bear it out. After the
-  // last form of a row, compares that with the requirements and the baseline, and returns it.
-  // Otherwise returns null. Several threads may add forms, but each form only once.
-  const TableRow* add_form(std::uint64_t form, const SavedForms& saved);
-  bool has_form(std::uint64_t form) const { return queue_.at(form).is_added; }
-  // Measures a form for a shard. Thread-safe.
-  SavedForms::value_type save_form(std::uint64_t form) const;
+  // These three are thread-safe. See limiting_runs.h for the first.
+  bool seems_to_fail(Row id) const;
+  // Measures a form, or takes it from `saved` if that has it and its runs bear it out.
+  RowMeasurement measure(std::uint64_t form, const SavedForms& saved) const;
+  SavedForms::value_type save_form(std::uint64_t form) const;  // Measures a form for a shard.
 
+  // After the last form of a row, compares that with the requirements and the baseline, and
+  // returns it if the table shows it. Otherwise returns null.
+  const TableRow* add_form(std::uint64_t form, RowMeasurement measured);
+  void add_row(TableRow judged);  // From another test, in which it cannot be different.
+
+  // Returns a finished row as it was before the comparison with the baseline.
+  const TableRow& judged(Row id) const { return open_row(id).judged.value(); }
   std::vector<Row> missing_rows() const;
-  // Returns the rows that are known, without fixes. No thread may still be adding a form.
-  Table table() &&;
+  Table table() const;  // Has the rows that are known, without fixes.
 
  private:
   struct OpenRow {
     explicit OpenRow(RowPlan planned) : plan(std::move(planned)) {}
+    double effort() const;
+
     const RowPlan plan;
-    std::vector<RowMeasurement> forms{plan.forms.size()};
-    std::atomic<std::size_t> missing_forms = forms.size();
-    bool is_wanted = true, is_finished = false;
-    std::optional<TableRow> result = {};  // Stays empty if the table does not show the row.
+    std::vector<std::optional<RowMeasurement>> forms{plan.forms.size()};
+    bool is_wanted = true;
+    std::optional<TableRow> judged = {};  // Set once it is finished.
+    std::optional<TableRow> shown = {};   // Stays empty if the table does not show the row.
   };
   struct Place {
     OpenRow* row;
     std::size_t form;
-    bool is_added = false;
     std::string key() const;  // For SavedForms.
   };
+  const OpenRow& open_row(Row id) const { return rows_.at(static_cast<std::size_t>(id)); }
   void make_queue();
-  void finish(OpenRow& open) const;
+  void finish(OpenRow& open, TableRow judged) const;
 
-  const plan::Subject& subject_;
-  const std::optional<Baseline>& baseline_;
+  const TestSetup& setup_;
+  const plan::Subject& subject_ = setup_.subject;
   const Meter meter_;
-  Table table_;
-  std::deque<OpenRow> rows_;  // In the order of the table.
+  Table table_;               // Without rows.
+  std::deque<OpenRow> rows_;  // One for each of kRows.
   std::vector<Place> queue_;
-  std::uint64_t required_forms_ = 0;
 };
 
 }  // namespace holdfast::suite

@@ -116,6 +116,15 @@ bool has_entry_for(const model::Scenario& lock_file, Row id) {
   return entry_for(id, lock_file.survives) || entry_for(id, lock_file.max_blocked_in_rows);
 }
 
+std::optional<model::Requirement> survives_entry(const model::Scenario& lock_file, Row id) {
+  return entry_for(id, lock_file.survives);
+}
+
+std::optional<Duration> blocked_limit(const model::Scenario& lock_file, Row id) {
+  const auto entry = entry_for(id, lock_file.max_blocked_in_rows);
+  return entry ? entry->size : lock_file.max_blocked;
+}
+
 std::vector<Row> applicable_rows(const plan::Subject& subject) {
   const Stage stage(subject);
   std::vector<Row> rows;
@@ -155,7 +164,7 @@ std::vector<model::ParseError> check_requirements(const plan::Subject& subject) 
 }
 
 RowPlan plan_row(const Meter& meter, Row id, const plan::FaultFilter& filter) {
-  const auto survives = entry_for(id, meter.lock_file().survives);
+  const auto survives = survives_entry(meter.lock_file(), id);
   return meter.plan(id, survives ? survives->size : std::nullopt, filter);
 }
 
@@ -169,10 +178,8 @@ std::optional<TableRow> judged_row(const Meter& meter, Row id, const plan::Fault
 TableRow judged_row(const Meter& meter, const RowPlan& plan, std::vector<RowMeasurement> forms) {
   const Row id = plan.row;
   const model::Scenario& file = meter.lock_file();
-  const auto limit = entry_for(id, file.max_blocked_in_rows);
-  TableRow row{.id = id,
-               .survives = entry_for(id, file.survives),
-               .max_blocked = limit ? limit->size : file.max_blocked};
+  TableRow row{
+      .id = id, .survives = survives_entry(file, id), .max_blocked = blocked_limit(file, id)};
 
   MeasuredForms measured = meter.combine(plan, std::move(forms));
   if (const model::ModelGap* const gap = gap_touching(file, circumstances_of(id, file))) {

@@ -33,6 +33,10 @@ bool is_required(const model::Scenario& lock_file, Row id);
 // Returns true if "survives" or "max_blocked" has an entry for the row.
 bool has_entry_for(const model::Scenario& lock_file, Row id);
 
+// Return what "survives" and "max_blocked" require of the row, if anything.
+std::optional<model::Requirement> survives_entry(const model::Scenario& lock_file, Row id);
+std::optional<Duration> blocked_limit(const model::Scenario& lock_file, Row id);
+
 // Plans a row so that it tries the size that the file requires.
 RowPlan plan_row(const Meter& meter, Row id, const plan::FaultFilter& filter);
 

@@ -67,6 +67,7 @@ class Candidates {
     const auto ttl_for = [](Duration lease) { return replay::Goal{.ttl = lease * 6 / 5}; };
     const Duration size = row.survives ? row.survives->size.value_or(Duration()) : Duration();
     if (row.id == Row::restart || row.id == Row::power_loss) add({aof_always});
+    if (row.id == Row::eviction) add({no_eviction});
     if (row.id == Row::no_fault || size > Duration()) {
       const Duration whole = row.id == Row::long_work ? size : job_ + size;
       for (const Duration lease : {size * 3 / 2, size * 2}) {
@@ -147,37 +148,45 @@ std::optional<Cell> find_broken_cell(Retest& before, Retest& after, bool has_cos
 
 class FixSearch {
  public:
-  FixSearch(const TestSetup& setup, TestResult& done, std::set<Cell> missed)
+  FixSearch(const FixSetup& setup, TestResult& done, std::set<Cell> missed)
       : setup_(setup), done_(done), missed_(std::move(missed)) {}
 
   void run() {
     // The subject has renamed servers and added resources, which its file does not know.
-    const auto file = replay::with_settings(setup_.subject.scenario, {});
-    const auto original = std::make_shared<Retest>(setup_, setup_.subject);
+    const auto file = replay::with_settings(setup_.test.subject.scenario, {});
+    const auto original = std::make_shared<Retest>(setup_, setup_.test.subject);
     if (!file) return;
     original->reuse(done_, /*is_same_file=*/true);
     const Attempt unchanged{Fix(*file), original, missed_};
 
-    const Candidates first(unchanged, setup_.job.length);
-    const Attempt with_checks = completed(best_of(unchanged, first.for_data), /*may_guard=*/true);
-    offer(unchanged, with_checks);  // An interrupted test then has this one.
+    find_fixes(*file, unchanged);
+    for (const Attempt& attempt : offered_) check(unchanged, attempt);
+  }
+
+ private:
+  // A setting is a smaller change than a column in the database, so it comes first.
+  void find_fixes(const model::Scenario& file, const Attempt& unchanged) {
+    const Candidates first(unchanged, setup_.test.job.length);
     const Attempt without = completed(best_of(unchanged, first.others), /*may_guard=*/false);
-    // A part of a whole fix that leaves requirements missed is not worth a further test.
-    const bool is_mere_part = with_checks.missed.empty() && !without.missed.empty() &&
-                              std::ranges::includes(with_checks.fix.settings, without.fix.settings);
-    if (!is_mere_part) offer(unchanged, without);
+    if (without.missed.empty()) offer(without);
+    const Attempt with_checks = completed(best_of(unchanged, first.for_data), /*may_guard=*/true);
+    offer(with_checks);
     if (without.missed.empty()) return;
+
+    // A part of a whole fix that leaves requirements missed is not worth a further test.
+    const bool is_mere_part = with_checks.missed.empty() &&
+                              std::ranges::includes(with_checks.fix.settings, without.fix.settings);
+    if (!is_mere_part) offer(without);
 
     // A TTL that is short enough for one row may be too short for another, unless the data is safe.
     if (conflicting_ && with_checks.missed == missed_) {
       if (const auto both = with_remedy(*conflicting_, Remedy::version_check)) {
-        offer(unchanged, completed(best_of(unchanged, {*both}), /*may_guard=*/true));
+        offer(completed(best_of(unchanged, {*both}), /*may_guard=*/true));
       }
     }
-    offer_stand_in(*file, with_checks, without);
+    offer_stand_in(file, with_checks, without);
   }
 
- private:
   static std::string options_of(const Fix& fix) {
     return model::as_options(fix.settings).substr(1);
   }
@@ -198,7 +207,7 @@ class FixSearch {
     std::size_t missed = missed_.size();
     while (!attempt.missed.empty() && attempt.missed.size() < missed) {
       missed = attempt.missed.size();
-      Candidates next(attempt, setup_.job.length);
+      Candidates next(attempt, setup_.test.job.length);
       if (may_guard) std::ranges::move(next.for_data, std::back_inserter(next.others));
       attempt = best_of(attempt, next.others);
     }
@@ -239,7 +248,8 @@ class FixSearch {
     const auto reads = [](const model::Scenario& file) {
       return std::ranges::none_of(file.guarded, &model::GuardedSpec::is_written_unread);
     };
-    return fix.changes_only_resources() && reads(setup_.subject.scenario) && reads(test.file());
+    return fix.changes_only_resources() && reads(setup_.test.subject.scenario) &&
+           reads(test.file());
   }
 
   std::shared_ptr<Retest> retest_with(const Fix& fix) {
@@ -272,32 +282,65 @@ class FixSearch {
     if (!test || !std::ranges::all_of(missed_, is_missed)) return;
 
     const Attempt unchanged{*stand_in, test, missed_};
-    const Attempt first = best_of(unchanged, Candidates(unchanged, setup_.job.length).others);
+    const Attempt first = best_of(unchanged, Candidates(unchanged, setup_.test.job.length).others);
     const Attempt whole = completed(first, /*may_guard=*/!with_checks.missed.empty());
-    if (whole.missed.size() < without.missed.size()) offer(unchanged, whole);
+    if (whole.missed.size() < without.missed.size()) offer(whole);
   }
 
   // Adds the attempt to each row that it fixes.
-  void offer(const Attempt& unchanged, const Attempt& attempt) {
+  void offer(const Attempt& attempt) {
     if (attempt.missed == missed_) return;
-    TableFix fix{options_of(attempt.fix), attempt.fix.described(), attempt.test->command(), {}, {}};
-    setup_.options.on_progress("testing all of the file with " + fix.options);
-    if (!keeps_holders(attempt.fix, *attempt.test)) {
-      fix.worse = worse_rows(*unchanged.test, *attempt.test);
-    }
-    fix.failure = attempt.test->failure();
-
+    const TableFix fix{options_of(attempt.fix), attempt.fix.described(), attempt.test->command()};
+    std::vector<Row> rows;
     for (const auto& [id, column] : missed_) {
       if (attempt.missed.contains({id, column})) continue;
       std::vector<TableFix>& fixes = row_of(id).fixes;
-      if (fixes.empty() || fixes.back().options != fix.options) fixes.push_back(fix);
+      if (fixes.empty() || fixes.back().options != fix.options) {
+        fixes.push_back(fix);
+        rows.push_back(id);
+      }
       fixes.back().meets[column] = true;
+    }
+    if (!rows.empty()) setup_.on_fix(fix, rows);
+    offered_.push_back(attempt);
+  }
+
+  // Finds out what an offered fix does to the rest of the test.
+  void check(const Attempt& unchanged, const Attempt& attempt) {
+    const std::string options = options_of(attempt.fix);
+    setup_.options.on_progress("checking the rest of the test with " + options);
+    FixCheck checked;
+    if (!keeps_holders(attempt.fix, *attempt.test)) {
+      checked.worse = worse_rows(*unchanged.test, *attempt.test);
+      checked.outdated_rows = outdated_rows(*attempt.test);
+    }
+    checked.failure = attempt.test->failure();
+
+    for (TableRow& row : done_.table->rows) {
+      for (TableFix& fix : row.fixes) {
+        if (fix.options == options) fix.checked = checked;
+      }
     }
   }
 
+  // Returns the rows that are worse than the baseline, although the fix's command lacks them.
+  std::vector<std::string> outdated_rows(Retest& changed) const {
+    const TestSetup& test = setup_.test;
+    std::vector<std::string> names;
+    if (!test.baseline || !test.rows || test.rows->empty()) return names;
+    for (const RowInfo& one : kRows) {
+      if (test.rows->contains(one.id) || is_required(changed.file(), one.id)) continue;
+      std::optional<TableRow> row;
+      if (changed[one.id].applies) row = changed[one.id];
+      compare_with(*test.baseline, one.id, /*is_filtered=*/false, row);
+      if (row && row->regresses()) names.emplace_back(one.name);
+    }
+    return names;
+  }
+
   std::vector<TableRow> worse_rows(Retest& unchanged, Retest& changed) const {
-    std::set<Row> all;
-    for (const RowInfo& row : kRows) all.insert(row.id);
+    std::vector<Row> all(kRows.size());
+    std::ranges::transform(kRows, all.begin(), &RowInfo::id);
     unchanged.measure(all);
     changed.measure(all);
 
@@ -318,16 +361,17 @@ class FixSearch {
 
   TableRow& row_of(Row id) { return *std::ranges::find(done_.table->rows, id, &TableRow::id); }
 
-  const TestSetup& setup_;
+  const FixSetup& setup_;
   TestResult& done_;
   const std::set<Cell> missed_;
   std::map<replay::Settings, std::shared_ptr<Retest>> retests_;
+  std::vector<Attempt> offered_;
   std::optional<Fix> conflicting_;  // The first that has failed only because of two holders.
 };
 
 }  // namespace
 
-void add_fixes(const TestSetup& setup, TestResult& done) {
+void add_fixes(const FixSetup& setup, TestResult& done) {
   std::set<Cell> missed;
   for (const TableRow& row : done.table.value().rows) {
     for (const Column column : {Column::holders, Column::blocked}) {

@@ -9,8 +9,9 @@ namespace holdfast::suite {
 // meets its requirement, and so does every cell that met one before. Further remedies are added to
 // it for as long as they fix further cells.
 //
-// A row gets up to three fixes: one that protects the data, one that leaves the resources alone,
-// and one for which the built-in lock had to stand in. Throws like SimRun::run().
-void add_fixes(const TestSetup& setup, TestResult& done);
+// A row gets up to three fixes: one that leaves the resources alone, one that protects the data,
+// and one for which the built-in lock had to stand in. All are found before any is checked against
+// the rest of the test. Throws like SimRun::run(), and then leaves the fixes so far in the table.
+void add_fixes(const FixSetup& setup, TestResult& done);
 
 }  // namespace holdfast::suite

@@ -37,15 +37,22 @@ enum class Compliance : std::uint8_t { not_required, met, missed };
 
 struct TableRow;
 
-// Settings with which a row was measured again, and met the requirement that it had missed.
-struct TableFix {
-  std::string options;      // Such as "--set lock.ttl=20s".
-  report::TestedFix words;  // It has no outcome.
-  std::string command;      // Tests the lock file with the settings.
-  std::string failure;      // Why that command still fails, or "".
+// What a fix does to the rest of the test.
+struct FixCheck {
+  std::string failure = {};  // Why the fix's command still fails, or "".
   // The rows that the settings make worse. Their `before` has the figures without the settings.
   std::vector<TableRow> worse;
-  ByColumn<bool> meets = {};  // The missed cells that it meets.
+  // The rows that are worse than the baseline, and that the command does not measure.
+  std::vector<std::string> outdated_rows = {};
+};
+
+// Settings with which a row was measured again, and met the requirement that it had missed.
+struct TableFix {
+  std::string options;                   // Such as "--set lock.ttl=20s".
+  report::TestedFix words;               // It has no outcome.
+  std::string command;                   // Tests the lock file with the settings.
+  ByColumn<bool> meets = {};             // The missed cells that it meets.
+  std::optional<FixCheck> checked = {};  // Empty if the test has ended before that was known.
 };
 
 // A row of the table, or one of its forms.

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "reports/text/plain_text.h"
+#include "scenarios/src/suite/stop_rule.h"
 
 namespace holdfast::suite {
 namespace {
@@ -88,10 +89,11 @@ std::string TestResult::why_untested() const {
 }
 
 bool TestResult::fails_as_a_whole() const {
+  const bool has_ended_at_row = result.has_ended_early() && (misses_requirement() || is_worse());
+  const bool has_failing_part =
+      has_ended_at_row || std::ranges::any_of(findings, &ExplainedExample::fails);
   return !gap.empty() || !refuted.empty() || was_interrupted ||
-         engine::fails_as_a_whole(result.coverage(),
-                                  std::ranges::any_of(findings, &ExplainedExample::fails),
-                                  lacks_limits());
+         engine::fails_as_a_whole(result.coverage(), has_failing_part, lacks_limits());
 }
 
 bool TestResult::has_passed() const {
@@ -119,8 +121,8 @@ std::string TestResult::left_out() const {
     using enum search::EarlyEnd;
     case none:
       return "";
-    case first_bug:
-      return "Stopped at the first bug, because of --fail-fast.";
+    case first_failure:
+      return "Stopped at the first failure, because of --fail-fast.";
     case bug_without_fault:
       return fmt::format(
           "The bug occurs without a fault, so further faults were not tried. Fix or accept it to "
@@ -130,7 +132,7 @@ std::string TestResult::left_out() const {
       return fmt::format(
           "The last {} runs found no new bug, so the test left out {}{}. Fix or accept each bug to "
           "get the rest{}.",
-          search::kRunsAfterBug, runs, is_application ? "" : std::string(" and ") + rows,
+          kRunsAfterBug, runs, is_application ? "" : std::string(" and ") + rows,
           is_application ? "" : ", or measure the table with --row all");
     case busy_loop:
       return "A busy loop keeps the runs from finishing, so the rest of the lock is untested. Make "
@@ -178,7 +180,7 @@ std::string TestResult::why_failed() const {
   if (result.early_end == search::EarlyEnd::busy_loop) {
     return "a busy loop kept the search from testing the lock";
   }
-  return result.stopped_at_bug() ? "the search stopped at a bug" : result.why_incomplete();
+  return result.has_ended_early() ? "the search stopped at a bug" : result.why_incomplete();
 }
 
 std::string faults_text(std::vector<std::string> faults) {

@@ -25,6 +25,7 @@ struct TestResult {
   std::string output_name = {};  // As in Subject.
   bool is_application = false;
   bool lacks_watchdog = false;  // The lock has a driver, and its file declares no watchdog.
+  std::string long_job = {};  // A sentence, if the declared job outlasts a key that is not renewed.
   std::vector<std::string> refuted = {};  // As in Subject. Each fails the test.
   std::vector<search::Unchecked> unchecked = {};
   // Wall-clock time: the total, and the part spent on shrinking, explaining and testing fixes.

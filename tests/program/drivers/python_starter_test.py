@@ -103,7 +103,7 @@ def test_search_stops_at_the_first_bug_with_any_number_of_jobs(starter):
     first, second = (re.sub(r"(?m)^run \d+ of .*\n|^(shrinking|explaining|replaying|Starting|\S+ took) .*\n", "",
                             text) for text in texts)
     assert first == second
-    assert re.search(r"(?s)Stopped at the first bug.*\n  line +mylock.py:\d+ in unlock", texts[0])
+    assert re.search(r"(?s)Stopped at the first failure.*\n  line +mylock.py:\d+ in unlock", texts[0])
 
 
 def test_bug_replays_after_ctrl_c(starter):

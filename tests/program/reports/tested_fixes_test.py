@@ -2,10 +2,12 @@
 
 import re
 import shlex
+import signal
 
 import pytest
 from harness.locks import DELETE, ONE_SERVER, RENEW, driver, protocol, turn, works
-from harness.program import ROOT, holdfast, run_scenario, write
+from harness.process import finish
+from harness.program import ROOT, holdfast, read, run_scenario, start, write
 from harness.tables import FIXED_LEASE, PLAIN, REPLICATED, measure, record, table, with_lock
 
 # A's SET runs after A has given up, and nobody removes the key.
@@ -118,12 +120,39 @@ def test_fix_names_the_requirement_that_it_cannot_meet():
 def test_fix_names_the_baseline_that_it_would_miss():
     record(PLAIN | {"work": "2s"})
     fix, = measure(PLAIN | {"work": "2s", "max_blocked": {"client crash": "6s"}}, "client crash", status=1)["fixes"]
+    assert "so it needs --update" in read("reports-out/test/report.md").replace("\\", "") and not fix["still_fails"]
     paste(fix["command"])
 
     holdfast("test mylock.json", status=1)
     fix, = table()["client crash"]["fixes"]
     assert fix["still_fails"].startswith("worse than the baseline in")
     assert fix["still_fails"] in paste(fix["command"], status=1).text
+
+
+@pytest.mark.parametrize("row, flags, change", [
+    ("eviction", "--maxmemory 256mb --maxmemory-policy allkeys-lru", "maxmemory-policy to noeviction"),
+    ("eviction", "--maxmemory 1gb --maxmemory-policy volatile-ttl", "maxmemory-policy to noeviction"),
+    ("power loss", "--appendonly yes --appendfsync everysec", "appendfsync to always")])
+def test_first_fix_undoes_the_directive_at_its_line(row, flags, change):
+    write("compose.yaml", f"services:\n  redis:\n    image: redis:7.4\n    command: redis-server {flags}\n")
+    lock = {"servers": {"n1": {"config": "compose.yaml#redis"}}, "lock": {"ttl": "10s", "watchdog": False}, "work": "3s"}
+    first, *others = measure(lock | {"survives": {row: True}}, row, status=1)["fixes"]
+    assert f"In compose.yaml:4, change {change}." in first["advice"] and first["checked"]
+    assert others and all("guarded" in fix["options"] for fix in others)
+    paste(first["command"])
+
+
+def test_fix_is_printed_at_once_and_survives_ctrl_c():
+    # The check of the other rows takes many seconds with a driver.
+    write("mylock.json", {"servers": ONE_SERVER, "lock": {"driver": "redis-py", "ttl": "6s"}, "work": "1s",
+                          "max_blocked": {"client crash": "4s"}})
+    with start("test", "--row=client crash", "--jobs=1") as test:
+        assert any("found a fix for client crash: --set lock.ttl=" in line for line in test.stdout)
+        test.send_signal(signal.SIGINT)
+        output = " ".join(finish(test, 130)[0].split())
+    fix, = table()["client crash"]["fixes"]
+    assert not fix["checked"] and f"found fix {fix['command']}" in output and "partly checked" in output
+    assert "tested fix" not in output and "No cell of the table gets worse" not in output
 
 
 def test_table_of_a_protocol_gets_a_watchdog_from_the_built_in_lock():

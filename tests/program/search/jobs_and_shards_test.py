@@ -42,7 +42,7 @@ def test_fail_fast_stops_at_the_same_bug_with_any_number_of_jobs():
     write_lock("get-then-del", ttl="1s")
     command = "test lock.json --budget 1h --fail-fast"
     out, _ = streams(command, "--jobs=1", status=1)
-    assert "Stopped at the first bug" in out and "planned runs" not in out
+    assert "Stopped at the first failure" in out and "planned runs" not in out
     assert not read_json("reports-out/test/findings.json")["searches"][0]["complete"]
     _, findings = take_results()
     assert (streams(command, "--jobs=8", status=1)[0], saved_findings()) == (out, findings)

@@ -1,5 +1,6 @@
 """`holdfast test` answers the user's question first, and keeps what it knows if it ends early."""
 
+import json
 import os
 import re
 import signal
@@ -11,7 +12,7 @@ from harness.locks import ONE_SERVER, driver
 from harness.process import finish
 from harness.program import enter_new_folder, holdfast, read, read_json, start, write
 from harness.shards import forged
-from harness.tables import BASELINE, FIXED_LEASE, PLAIN, table, with_lock
+from harness.tables import BASELINE, FIXED_LEASE, PLAIN, REPLICATED, record, record_rows, table, with_lock
 
 NEEDS = {"survives": {"pause": "5s"}, "max_blocked": {"client crash": "40s"}}
 REQUIRED = ["no fault", "pause", "client crash"]
@@ -24,7 +25,7 @@ def counted(command, status):
     return result, *map(int, re.search(r"work: (\d+) simulations, (\d+) events, (\d+) steps", result.output).groups())
 
 
-def test_required_rows_are_known_before_any_fault_is_tried():
+def test_search_that_is_cut_short_still_measures_the_required_rows():
     write("mylock.json", FIXED_LEASE | NEEDS)
     whole, all_work, *_ = counted("test --jobs=1", status=0)
     rows = table()
@@ -41,14 +42,100 @@ def test_required_rows_are_known_before_any_fault_is_tried():
 @pytest.mark.parametrize("jobs", [1, 4])
 def test_bug_leaves_the_required_rows_unless_it_needs_no_fault(jobs):
     write("mylock.json", RACY | {"survives": {"pause": "20s"}})
-    result = holdfast(f"test --jobs={jobs} --update", status=1)
-    assert list(table()) == ["no fault", "pause"] and not os.path.exists(BASELINE)
+    result = holdfast(f"test --jobs={jobs}", status=1)
+    assert list(table()) == ["no fault", "pause"]
     assert "deleted-by-non-owner; a requirement is missed in pause" in result.text and "and the other rows" in result.text
     assert "before it had tried all settings" in result.text and "No tested setting" not in result.text
 
     enter_new_folder()
     write("mylock.json", with_lock(PLAIN, protocol="bare-del") | NEEDS)
     assert "occurs without a fault" in holdfast(f"test --jobs={jobs}", status=1).text and not table()
+
+
+def configured(**directives):
+    config = {"appendonly": "yes", "appendfsync": "always"} | directives
+    return {"servers": {"n1": {"config": config}}, "lock": {"ttl": "10s", "watchdog": False}, "work": "3s"}
+
+
+RENEWED = with_lock(configured(), watchdog=True) | {"work": "20s"}
+FENCED = with_lock(configured(), fencing=True)
+# A lock file, and a harmful change of it.
+CHANGES = {
+    "shorter TTL": (configured(), with_lock(configured(), ttl="5s")),
+    "slightly shorter TTL": (configured(), with_lock(configured(), ttl="9s")),
+    "longer TTL": (configured(), with_lock(configured(), ttl="20s")),
+    "longer job": (configured(), configured() | {"work": "6s"}),
+    "weaker fsync": (configured(), configured(appendfsync="everysec")),
+    "no persistence": (configured(), configured(appendonly="no")),
+    "eviction": (configured(), configured(**{"maxmemory": "1gb", "maxmemory-policy": "allkeys-lru"})),
+    "new requirement": (configured(), configured() | {"survives": {"pause": "8s"}}),
+    "new limit": (configured(), configured() | {"max_blocked": {"client crash": "5s"}}),
+    "shorter TTL with a watchdog": (RENEWED, with_lock(RENEWED, ttl="8s")),
+    "no watchdog": (RENEWED, with_lock(RENEWED, watchdog=False)),
+    "no fencing": (FENCED, configured()),
+}
+
+
+@pytest.mark.parametrize("name", CHANGES)
+def test_harmful_change_fails_before_any_fault_is_searched(name):
+    before, after = CHANGES[name]
+    record(before)
+    write("mylock.json", after)
+    results = []
+    for jobs in 1, 4:
+        result = holdfast(f"test --fail-fast --jobs={jobs}", status=1)
+        results.append((result.searches[0]["runs"], table()))
+        assert result.searches[0]["runs"] < 20 and result.searches[0]["missing_rows"]
+        assert "Stopped at the first failure" in result.text and re.search("WORSE|MISSED", result.progress[-1])
+    assert results[0] == results[1]
+
+    # The row that has ended the test is the whole row.
+    ((row, early),) = [(row, one) for row, one in table().items() if one["missed"] or one["change"] == "worse"]
+    holdfast("test --jobs=1 --row", row, status=1)
+    assert [table()[row][key] for key in ("one_holder", "forms")] == [early[key] for key in ("one_holder", "forms")]
+
+
+def test_fail_fast_ends_at_a_row_that_is_gone():
+    record_rows(configured() | {"servers": REPLICATED}, "failover")
+    write("mylock.json", configured())
+    result = holdfast("test --fail-fast --jobs=1", status=1)
+    assert result.searches[0]["runs"] < 20 and "worse than the baseline in failover" in result.text
+
+
+def test_fail_fast_passes_only_after_all_runs_and_rows():
+    record(configured())
+    rows = list(table())
+    (search,) = holdfast("test --fail-fast --jobs=1").searches
+    assert search["complete"] and not search["missing_rows"] and list(table()) == rows
+
+
+def test_worse_row_is_printed_before_the_search_goes_on():
+    record(configured())
+    write("mylock.json", with_lock(configured(), ttl="5s", protocol="get-then-del"))
+    lines = holdfast("test --jobs=1", status=1).progress
+    assert [word for line in lines for word in ("WORSE; before: one holder", "BUG in run") if word in line][0] != "BUG in run"
+    assert any("BUG in run" in line for line in lines)
+
+
+@pytest.mark.parametrize("protocol", ["get-then-del", "bare-del", "setnx-expire"])
+def test_first_baseline_takes_two_tests(protocol):
+    file = with_lock(PLAIN, protocol=protocol, ttl="2s") | {"accept": {"not-renewed": 'an "old" entry'}}
+    write("mylock.json", file)
+    first = holdfast("test --update --jobs=1", status=1)
+    assert first.searches[0]["complete"] and not os.path.exists(BASELINE)
+
+    (block,) = re.findall(r'(?ms)^"accept": \{$.*?^\}$', first.output)
+    assert json.loads("{%s}" % block)["accept"].items() > file["accept"].items()
+    write("mylock.json", file | json.loads("{%s}" % block))
+    holdfast("test --update --jobs=1")
+    assert os.path.exists(BASELINE)
+
+
+@pytest.mark.parametrize("work, is_named", [("5s", True), ("1s", False)])
+def test_job_that_outlasts_the_ttl_is_named_beside_a_bug(work, is_named):
+    write("mylock.json", with_lock(PLAIN, protocol="bare-del", ttl="3s") | {"work": work})
+    result = holdfast("test", status=1)
+    assert result.bugs and ("job of 5 s is longer than the TTL of 3 s, and nothing renews the key" in result.text) == is_named
 
 
 @pytest.mark.parametrize("stop", [signal.SIGINT, signal.SIGTERM])
@@ -79,7 +166,7 @@ def test_log_gets_progress_with_an_estimate():
     write("mylock.json", PLAIN)
     with start("test", "--budget=1h", "--jobs=1") as test:
         line = next(line for line in test.stdout if " left" in line)
-    assert re.fullmatch(r"\[0:\d\d\] mylock.json: run [\d,]+.*, 0 of \d+ rows; about \d+ min left\n", line)
+    assert re.fullmatch(r"\[0:\d\d\] mylock.json: run [\d,]+.*, \d+ of \d+ rows; about \d+ min left\n", line)
 
 
 def test_doubt_repeats_only_the_trials_with_its_fault():

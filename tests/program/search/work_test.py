@@ -37,9 +37,9 @@ COMMANDS = {
     "one run with expected harm": ("run lock.json --seeds 1", LOST_KEY, (12, 12_000, 0)),
     "built-in lock": ("test", on_one_server({"ttl": "30s"}, work="5s"), (5_550, 2_700_000, 0)),
     "built-in lock with a long TTL": ("test", on_one_server({"ttl": "10m"}, work="100s"), (4_800, 11_800_000, 0)),
-    "lock with a bug": ("test", on_one_server({"protocol": "get-then-del", "ttl": "2s"}), (350, 60_000, 0)),
+    "lock with a bug": ("test", on_one_server({"protocol": "get-then-del", "ttl": "2s"}), (465, 73_000, 0)),
     "driver that polls": ("test --faults=crash", polling("steady", "30s", "100ms"), (460, 148_000, 18_000)),
-    "driver that counts its attempts": ("test --faults=crash --budget=60runs", polling("gives-up", "5s", "10ms"), (97, 131_000, 25_000)),
+    "driver that counts its attempts": ("test --faults=crash --budget=60runs", polling("gives-up", "5s", "10ms"), (145, 200_000, 40_000)),
 }
 
 

@@ -137,8 +137,8 @@ def test_pool_of_tokens_gets_its_run_and_no_guess():
 
 
 def test_error_that_is_taken_for_success_has_its_own_cause():
-    assert_label(search(home_made("error-is-success"), "--faults partition"), "granted-without-reply",
-                 r"\| return self.client.set\(")
+    result = judge("test --faults partition", home_made("error-is-success"))
+    assert_label(result, "granted-without-reply", r"\| return self.client.set\(")
 
 
 @pytest.mark.fixes(True)

@@ -124,7 +124,7 @@ def test_long_sync_delay_excuses_nothing_without_a_sync():
 
 def test_bug_keeps_its_label_beside_an_excused_overlap():
     result = search(read_json(LOCKS / "blind-semaphore.json"), "")
-    assert (result.status, len(result.bugs)) == (1, 1)
+    assert result.status == 1 and "false-renewal" in result.bugs
 
 
 def test_eviction_excuses_a_failed_release_even_after_a_renewal():

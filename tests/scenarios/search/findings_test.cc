@@ -19,7 +19,7 @@ std::vector<ExplainedExample> findings_of(const plan::Subject& subject,
   const JudgeFix approve = [](const auto&, const auto&, report::TestedFix& fix) {
     fix.command = "judged";
   };
-  return make_findings(subject, search(subject, options), options, Depth::design_limits, nullptr,
+  return make_findings(subject, search(subject, options), {}, Depth::design_limits, nullptr,
                        approve);
 }
 

@@ -9,6 +9,7 @@
 #include "scenarios/src/search/findings.h"
 #include "scenarios/src/search/shrink.h"
 #include "tests/scenarios/plan/example_subjects.h"
+#include "tests/scenarios/search/search_until.h"
 
 namespace holdfast::search {
 namespace {
@@ -17,11 +18,7 @@ using namespace example_subjects;
 
 std::optional<Example> first_bug(const plan::Subject& subject, std::uint64_t runs) {
   std::string group;
-  SearchOptions options{.runs = runs, .should_stop = [&] { return !group.empty(); }};
-  options.on_run = [&](const std::vector<check::Finding>& found) {
-    if (!found.empty() && found.front().is_bug()) group = found.front().key();
-  };
-  const SearchResult result = search(subject, options);
+  const SearchResult result = search_until(subject, runs, &check::Finding::is_bug, group);
   EXPECT_EQ(result.unfinished, 0U);
   EXPECT_GT(result.totals.grants, 0U);
   if (group.empty()) return std::nullopt;

@@ -126,9 +126,9 @@ class ConfigReader {
     for (const DirectiveInfo& info : known_directives()) {
       if (info.name == "maxmemory" && has_policy) continue;
       const std::string name(info.name), initial(info.default_value());
-      const bool is_implied = (info.use == always && is_for_server_) ||
-                              (info.use == of_sentinel && is_for_sentinel && !initial.empty());
-      if (is_implied && !values_.contains(name)) set(name, initial, origin_);
+      const bool has_default = (info.use == always && is_for_server_) ||
+                               (info.use == of_sentinel && is_for_sentinel && !initial.empty());
+      if (has_default && !values_.contains(name)) set(name, initial, origin_);
       if (info.use >= if_changed && values_.contains(name) &&
           acts_as_default(info, values_[name].text)) {
         values_.erase(name);
@@ -508,6 +508,29 @@ void include_config_files(const std::map<std::string, std::string>& overrides, V
     }
   }
   include_configs(overrides, document, scenario, errors);
+}
+
+std::optional<Origin> origin_of_directive(const Scenario& scenario, const std::string& server,
+                                          const std::string& directive) {
+  Errors ignored;
+  std::optional<Value> document = read_document(scenario.text, scenario.file, ignored);
+  if (!document) return std::nullopt;
+  Scenario scratch;
+  scratch.file = scenario.file;
+  include_config_files({}, *document, scratch, ignored);
+
+  const Value* config = &*document;
+  for (const std::string& key : {std::string("servers"), server, std::string("config")}) {
+    if (config != nullptr) config = config->find(key);
+  }
+  const Value* const value = config == nullptr ? nullptr : config->find(directive);
+  if (value == nullptr || is_implied(*value, *config)) return std::nullopt;
+  return value->origin;
+}
+
+bool is_implied(const Value& directive, const Value& config) {
+  const Origin &at = directive.origin, &whole = config.origin;
+  return at.file == whole.file && at.line == whole.line && at.column == whole.column;
 }
 
 }  // namespace holdfast::model

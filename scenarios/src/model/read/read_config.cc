@@ -7,6 +7,7 @@
 
 #include "scenarios/src/model/json/fields.h"
 #include "scenarios/src/model/read/config_directives.h"
+#include "scenarios/src/model/read/config_files.h"
 #include "scenarios/src/model/read/read.h"
 #include "scenarios/src/model/text/duration.h"
 
@@ -29,8 +30,7 @@ struct Config {
   // Returns, for example, `appendfsync everysec (redis.conf:12)`.
   std::string quoted(std::string_view name) const {
     const Origin& at = has(name) ? object.find(name)->origin : object.origin;
-    const bool is_default = at.file == object.origin.file && at.line == object.origin.line &&
-                            at.column == object.origin.column;
+    const bool is_default = !has(name) || is_implied(*object.find(name), object);
     return fmt::format("{} {} ({})", name, text(name).empty() ? R"("")" : text(name),
                        is_default ? "Redis's default" : fmt::format("{}:{}", at.file, at.line));
   }

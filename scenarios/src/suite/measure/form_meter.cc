@@ -40,6 +40,16 @@ Experiment overlap_at(const Stage& stage, const FaultVariant& variant, const Ons
   return experiment;
 }
 
+// Returns the onset that has the first of the `preferred` phases among those `allowed`, or null.
+const Onset* first_onset(const std::vector<Onset>& onsets, Phases allowed,
+                         std::initializer_list<Phase> preferred) {
+  for (const Phase phase : preferred) {
+    const auto found = std::ranges::find(onsets, phase, &Onset::phase);
+    if ((allowed & phase) != 0 && found != onsets.end()) return &*found;
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 FormMeter::FormMeter(const Stage& stage, Duration job, Row row, std::optional<Duration> required)
@@ -79,6 +89,38 @@ void FormMeter::run_plan(const FaultForm& form) {
 
   must_be_exact_ = false;
   record_.end_plan();
+}
+
+// A fault that is over at once does most harm to a new key, and a longer one to an old key.
+bool FormMeter::finds_harm_at(const FaultForm& form, Duration size) {
+  is_guessing_ = true;
+  const FaultVariant& variant = form.variants.front();
+  const std::vector<Onset> onsets = find_onsets(stage_, long_job(), {});
+  const Onset* const onset = first_onset(
+      onsets, variant.for_overlap, {variant.ignores_size ? kGranted : kBeforeRenewal, kGranted});
+  if (onset == nullptr) return false;
+
+  Experiment experiment = overlap_at(stage_, variant, *onset, long_job());
+  if (has_size(experiment)) experiment.size = std::min(size, record_.largest());
+  const std::vector<Rival> rivals = run(experiment)->seen.rivals_at_losses;
+  if (rivals.empty()) return false;
+  experiment.rivals.push_back(rivals.front());
+  return run(experiment)->seen.has_harm();
+}
+
+// A lock is usually blocked for longest by a key that its holder could not release.
+bool FormMeter::finds_longer_block(const FaultForm& form, Duration limit) {
+  is_guessing_ = true;
+  const FaultVariant& variant = form.variants.front();
+  const Duration short_job = std::min<Duration>(job_, stage_.short_job);
+  const auto onsets = find_onsets(stage_, short_job, {stage_.waiting_rival({})});
+  const Onset* const onset = first_onset(onsets, variant.for_recovery, {kBeforeRelease, kGranted});
+  if (onset == nullptr) return false;
+
+  Experiment experiment{.variant = &variant, .onset = *onset, .heals = true, .job = short_job};
+  experiment.size = recovery_sizes(experiment).front();
+  experiment.rivals = rivals_after_fault(experiment, experiment.size);
+  return run(experiment)->seen.blocked > limit;
 }
 
 // -- Runs
@@ -137,7 +179,8 @@ WitnessPtr FormMeter::run(std::optional<model::Scenario> scenario, std::uint64_t
   const Duration error =
       may_be_early ? 2 * (lock.options.retry + stage_.timeout.value_or(ttl_)) : Duration();
   const bool is_only_run = origin == nullptr && !record_.has_witness();
-  if (!seen.is_exact && (is_only_run || record_.would_change(seen, size, error))) seen = simulate();
+  const bool matters = !seen.is_exact && (is_only_run || record_.would_change(seen, size, error));
+  if (matters && !is_guessing_) seen = simulate();
   if (!seen.is_exact && origin != nullptr) last_inexact_ = *origin;
 
   auto witness = std::make_shared<const Witness>(
@@ -248,15 +291,18 @@ void FormMeter::bisect(Experiment experiment, const Observation& harm) {
   record_.lower_tolerance(safe);
 }
 
+// Whatever a fault does to a holder has happened by then, so the rest of a job adds only cost.
+Duration FormMeter::long_job() const {
+  return std::min(job_, record_.largest() + stage_.takeover + 3 * ttl_);
+}
+
 void FormMeter::find_overlaps(const FaultForm& form) {
-  // Whatever a fault does to a holder has happened by then, so the rest of a job adds only cost.
-  const Duration long_job = std::min(job_, record_.largest() + stage_.takeover + 3 * ttl_);
   std::vector<Duration> tolerances;  // The one that each experiment has left.
-  for (const Onset& onset : find_onsets(stage_, long_job, {})) {
+  for (const Onset& onset : find_onsets(stage_, long_job(), {})) {
     const bool is_whole = onset.phase == kBeforeWrite || row_.id == Row::no_fault;
     for (const FaultVariant& variant : form.variants) {
       if ((variant.for_overlap & onset.phase) == 0) continue;
-      const Duration job = onset.job.value_or(is_whole ? job_ : long_job);
+      const Duration job = onset.job.value_or(is_whole ? job_ : long_job());
       find_overlap(overlaps_.emplace_back(overlap_at(stage_, variant, onset, job)));
       tolerances.push_back(record_.tolerance());
     }
@@ -372,18 +418,26 @@ void FormMeter::find_blocked_time(Experiment experiment) {
     const Duration rest = is_set_late ? ttl_ : ttl_ - size;
     if (leaves_key && !aborts_acquire && record_.blocked() >= rest) continue;
 
-    experiment.rivals = {stage_.waiting_rival(size)};
-    // The fault may remove the first rival. A second then shows what that has left behind.
-    if (phase == kWhileWaiting && size == Duration()) {
-      experiment.rivals.emplace_back(stage_.waiting_rival(size)).arrival += stage_.lead;
-    }
-    // A key that a late request creates blocks only those who come after it.
-    if (size > Duration() && (phase & (kBeforeAcquire | kInAcquire | kBetweenJobs)) != 0) {
-      const Duration earlier = experiment.earlier_jobs * (experiment.job + 3 * stage_.lead);
-      experiment.rivals.front().arrival += earlier + size + stage_.lead;
-    }
+    experiment.rivals = rivals_after_fault(experiment, size);
     try_size(experiment, size);
   }
+}
+
+// Returns the rivals that show for how long a fault of this size blocks the lock.
+std::vector<Rival> FormMeter::rivals_after_fault(const Experiment& experiment,
+                                                 Duration size) const {
+  const Phase phase = experiment.onset.phase;
+  std::vector<Rival> rivals{stage_.waiting_rival(size)};
+  // The fault may remove the first rival. A second then shows what that has left behind.
+  if (phase == kWhileWaiting && size == Duration()) {
+    rivals.emplace_back(stage_.waiting_rival(size)).arrival += stage_.lead;
+  }
+  // A key that a late request creates blocks only those who come after it.
+  if (size > Duration() && (phase & (kBeforeAcquire | kInAcquire | kBetweenJobs)) != 0) {
+    const Duration earlier = experiment.earlier_jobs * (experiment.job + 3 * stage_.lead);
+    rivals.front().arrival += earlier + size + stage_.lead;
+  }
+  return rivals;
 }
 
 // Returns a size that just outlasts a short job, and one that outlasts the client's timeout.

@@ -23,6 +23,10 @@ class FormMeter {
     return std::move(record_).finish(form, std::move(corrections));
   }
 
+  // These make only the run that is likeliest to limit a cell. They guess, and decide no cell.
+  bool finds_harm_at(const FaultForm& form, Duration size);
+  bool finds_longer_block(const FaultForm& form, Duration limit);
+
   // The rest is for aimed_runs.cc and random_pass.h.
 
   const Stage& stage() const { return stage_; }
@@ -55,6 +59,7 @@ class FormMeter {
   void try_whole_job(const FaultVariant& no_fault, Duration length);
 
   void bisect(Experiment experiment, const Observation& harm);
+  Duration long_job() const;
   void find_overlaps(const FaultForm& form);
   void find_overlap(Experiment experiment);
   WitnessPtr try_sizes(const Experiment& experiment);
@@ -62,6 +67,7 @@ class FormMeter {
 
   void find_blocked_times(const FaultForm& form);
   void find_blocked_time(Experiment experiment);
+  std::vector<Rival> rivals_after_fault(const Experiment& experiment, Duration size) const;
   std::vector<Duration> recovery_sizes(const Experiment& experiment) const;
 
   // These are in aimed_runs.cc.
@@ -100,6 +106,7 @@ class FormMeter {
   std::vector<Experiment> overlaps_, recoveries_;
   std::int64_t work_ = 0;
   bool must_be_exact_ = false;  // As in a bisection, where a run without harm decides a figure.
+  bool is_guessing_ = false;    // No run is repeated exactly.
 };
 
 }  // namespace holdfast::suite

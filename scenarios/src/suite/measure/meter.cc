@@ -7,7 +7,6 @@
 
 #include "reports/check/thresholds.h"
 #include "scenarios/src/suite/measure/fault_forms.h"
-#include "scenarios/src/suite/measure/form_meter.h"
 
 namespace holdfast::suite {
 namespace {
@@ -132,7 +131,7 @@ RowMeasurement Meter::measure(const RowPlan& plan, std::size_t form) const {
   if (plan.row == Row::no_fault) return plain;
 
   // If the job is too long for the lock, the row `long work` says which length is not.
-  FormMeter meter(stage_, job_, plan.row, plan.required);
+  FormMeter meter = form_meter(plan);
   if (plain.figures && !plain.figures->has_one_holder && info(plan.row).has_fault) {
     meter.start_with_harm(plain.witnesses[Column::data]);
   }
@@ -142,8 +141,7 @@ RowMeasurement Meter::measure(const RowPlan& plan, std::size_t form) const {
 std::optional<RowMeasurement> Meter::restore(const RowPlan& plan, std::size_t form,
                                              const SavedForm& saved) const {
   if (saved.job != job_) return std::nullopt;
-  const FormMeter unused(stage_, job_, plan.row, plan.required);
-  return restore_form(saved, stage_, plan.forms.at(form).faults, unused.record());
+  return restore_form(saved, stage_, plan.forms.at(form).faults, form_meter(plan).record());
 }
 
 MeasuredForms Meter::combine(const RowPlan& plan, std::vector<RowMeasurement> forms) const {

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "scenarios/src/plan/fault_filter.h"
+#include "scenarios/src/suite/measure/form_meter.h"
 #include "scenarios/src/suite/measure/random_pass.h"
 #include "scenarios/src/suite/measure/saved_form.h"
 #include "scenarios/src/util/memo.h"
@@ -68,10 +69,15 @@ class Meter {
   // Returns nullopt if those runs contradict `saved`, or if that is for another job.
   std::optional<RowMeasurement> restore(const RowPlan& plan, std::size_t form,
                                         const SavedForm& saved) const;
+  // Returns a meter for single runs of the row. It refers to this one.
+  FormMeter form_meter(const RowPlan& plan) const {
+    return {stage_, job_, plan.row, plan.required};
+  }
   // `forms` has the measurement of each form of the plan, which must have some.
   MeasuredForms combine(const RowPlan& plan, std::vector<RowMeasurement> forms) const;
 
   const model::Scenario& lock_file() const { return stage_.subject.scenario; }
+  const model::GuardedSpec* resource() const { return stage_.parts.resource; }  // May be null.
 
  private:
   RowMeasurement without_fault() const;

@@ -185,11 +185,13 @@ Json table_json(const Table& table) {
     }
     if (!row.gap.empty()) entry["gap"] = report::valid_utf8(row.gap);
     for (const TableFix& fix : row.fixes) {
-      entry["fixes"].push_back({{"options", report::valid_utf8(fix.options)},
-                                {"command", report::valid_utf8(fix.command)},
-                                {"advice", report::valid_utf8(advice_text(fix))},
-                                {"price", price_text(fix)},
-                                {"still_fails", report::valid_utf8(fix.failure)}});
+      entry["fixes"].push_back(
+          {{"options", report::valid_utf8(fix.options)},
+           {"command", report::valid_utf8(fix.command)},
+           {"advice", report::valid_utf8(advice_text(fix))},
+           {"price", price_text(fix)},
+           {"checked", fix.checked.has_value()},
+           {"still_fails", report::valid_utf8(fix.checked ? fix.checked->failure : "")}});
     }
     for (const TableRow& form : row.forms) {
       if (!form.form_name().empty()) {
@@ -280,7 +282,7 @@ std::string render_findings_json(const std::vector<TestResult>& results) {
          {"warnings", warnings},
          {"runs", one.result.totals.runs},
          {"tested", one.why_untested().empty()},
-         {"complete", one.result.why_incomplete().empty() && !one.result.stopped_at_bug() &&
+         {"complete", one.result.why_incomplete().empty() && !one.result.has_ended_early() &&
                           !one.result.is_replay && !one.was_interrupted},
          {"interrupted", one.was_interrupted},
          {"seconds", one.seconds},

@@ -219,6 +219,10 @@ std::string render_overview(const TestResult& search, bool is_verbose, std::size
     text += layout.paragraph("Some runs met a design limit, as they would with a correct lock: " +
                              report::listed(limits) + ".");
   }
+  // Without a bug, the row "no fault" shows this.
+  if (std::ranges::any_of(search.findings, &ExplainedExample::fails)) {
+    text += layout.paragraph(search.long_job);
+  }
   text += layout.paragraph(search.left_out());
   if (!std::ranges::all_of(search.findings, &ExplainedExample::complete)) {
     text += layout.paragraph("The search ended before every finding was fully analysed.");

@@ -254,16 +254,26 @@ std::string no_fix_text(const TableRow& row) {
   return text;
 }
 
+// Returns the sentences about what still fails with the fix, or "".
 std::string still_fails_text(const TableFix& fix) {
-  return "With this fix, the test still fails: " + fix.failure + ".";
+  if (!fix.checked) return "";
+  const FixCheck& checked = *fix.checked;
+  if (!checked.failure.empty()) {
+    return "With this fix, the test still fails: " + checked.failure + ".";
+  }
+  if (checked.outdated_rows.empty()) return "";
+  return fmt::format("The whole test is then worse than the baseline in {}, so it needs --update.",
+                     report::listed(checked.outdated_rows));
 }
 
 void add_fix_details(const Table& table, const TableRow& row, std::vector<Detail>& details) {
   if (!row.misses_requirement() || !row.measured.figures) return;
   for (const TableFix& fix : row.fixes) {
-    details.push_back({"tested fix", fix.command, /*is_command=*/true});
+    details.push_back({fix.checked ? "tested fix" : "found fix", fix.command, /*is_command=*/true});
     details.push_back({"", advice_text(fix) + " " + price_text(fix)});
-    if (!fix.failure.empty()) details.push_back({"", still_fails_text(fix)});
+    if (const std::string rest = still_fails_text(fix); !rest.empty()) {
+      details.push_back({"", rest});
+    }
   }
   if (const std::string rest = no_fix_text(row); !rest.empty()) details.push_back({"no fix", rest});
 
@@ -294,8 +304,13 @@ std::vector<Failure> failures_of(const TestResult& search) {
 }
 
 std::string price_text(const TableFix& fix) {
-  std::string cells;
-  for (const Column column : kColumns) cells += worse_cells_text(fix.worse, column);
+  std::string cells =
+      " This is partly checked: it breaks no requirement, but the test ended before it had tried "
+      "the other rows and the search.";
+  if (fix.checked) {
+    cells.clear();
+    for (const Column column : kColumns) cells += worse_cells_text(fix.checked->worse, column);
+  }
   if (cells.empty()) cells = " No cell of the table gets worse than it is now.";
   const std::string& price = fix.words.price;
   return price.empty() ? cells.substr(1) : "The price: " + price + "." + cells;
@@ -317,9 +332,9 @@ std::string remedy_text(const TableRow& row) {
   std::vector<std::string> sentences;
   sentences.reserve(row.fixes.size());
   for (const TableFix& fix : row.fixes) {
+    const std::string rest = still_fails_text(fix);
     sentences.push_back(fmt::format("{} {} It was tested as {}.{}", advice_text(fix),
-                                    price_text(fix), fix.options,
-                                    fix.failure.empty() ? "" : " " + still_fails_text(fix)));
+                                    price_text(fix), fix.options, rest.empty() ? "" : " " + rest));
   }
   const std::string rest = no_fix_text(row);
   return fmt::format("{}{}{}", fmt::join(sentences, " Or: "),
