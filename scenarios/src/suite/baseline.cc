@@ -390,6 +390,10 @@ bool is_blocked_longer(Duration now, Duration before, Duration retry) {
   return now > (before >= kUntilRepaired ? before : longest_alike(before, retry));
 }
 
+bool has_other_settings(const Subject& subject, Duration work, const Baseline& baseline) {
+  return work != baseline.work || settings_of(subject) != baseline.settings;
+}
+
 std::vector<std::string> differences(const Subject& subject, Duration work,
                                      const Baseline& baseline) {
   const auto job_setting = [](Duration length) {

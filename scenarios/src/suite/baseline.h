@@ -57,6 +57,8 @@ Duration longest_alike(Duration before, Duration retry);
 // Returns true if the blocked time `now` exceeds `before` by more than that.
 bool is_blocked_longer(Duration now, Duration before, Duration retry);
 
+// Returns true if the job or a setting differs from the baseline's. The arguments are as below.
+bool has_other_settings(const plan::Subject& subject, Duration work, const Baseline& baseline);
 // Returns the settings and versions that differ from those of the baseline, each as in
 // "lock.fencing: true -> false". `work` is the length of the job now.
 std::vector<std::string> differences(const plan::Subject& subject, Duration work,

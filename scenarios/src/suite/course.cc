@@ -94,32 +94,37 @@ const SearchResult& Course::search() {
   if (taken_over_) {
     result_ = taken_over_->search;
   } else {
-    plan_table();
-    if (plan_search()) run_plan();
+    run_first_parts();
   }
   for (const auto& [key, example] : replayed.examples) result_.examples[key] = example;
   search_for_unconfirmed(subject_, setup_.options, result_);
   return result_;
 }
 
-void Course::run_plan() {
-  search::Search& search = search_.value();
+void Course::run_first_parts() {
   std::vector<std::pair<Row, std::vector<std::uint64_t>>> rows;
-  for (const Row id : table_ ? table_->rows() : std::vector<Row>()) {
+  for (const Row id : plan_table() ? table_->rows() : std::vector<Row>()) {
     if (auto forms = table_->missing_forms({id}); !forms.empty()) rows.emplace_back(id, forms);
   }
+  const auto try_row = [&](std::uint64_t i) { return try_limits(rows[i].first, rows[i].second); };
+  const engine::RunnerOptions runner{in_budget_.jobs, {}, in_budget_.should_stop};
+
+  if (setup_.baseline && has_other_settings(subject_, setup_.job.length, *setup_.baseline)) {
+    result_ = {.was_planned = false};
+    engine::run_in_order(rows.size(), runner, try_row);
+    if (result_.has_ended_early()) return;
+    rows.clear();
+  }
+  if (!plan_search()) return;
+
+  search::Search& search = search_.value();
   std::uint64_t before = 0;  // The trials that come before the rows.
   while (before < search.planned() && !search.has_faults(before)) ++before;
-
-  const auto run = [&](std::uint64_t turn) {
-    if (turn >= before && turn - before < rows.size()) {
-      return try_limits(rows[turn - before].first, rows[turn - before].second);
-    }
+  engine::run_in_order(search.planned() + rows.size(), runner, [&](std::uint64_t turn) {
+    if (turn >= before && turn - before < rows.size()) return try_row(turn - before);
     return queued_trial(search, turn < before ? turn : turn - rows.size(), rule_, result_,
                         audience_);
-  };
-  engine::run_in_order(search.planned() + rows.size(),
-                       {in_budget_.jobs, {}, in_budget_.should_stop}, run);
+  });
 }
 
 // Measures the row's `forms` if it seems to fail. The user's job without a fault always matters.
@@ -252,7 +257,8 @@ void Course::report_table(TestResult& done, bool was_continued) const {
   const auto is_news = [this](const TableRow& row) {
     return setup_.fails(row) || !row.measured.bugs.empty();
   };
-  const bool was_tested = setup_.rows || !engine::why_untested(result_.coverage());
+  const bool was_tested = setup_.rows || result_.early_end == search::EarlyEnd::first_failure ||
+                          !engine::why_untested(result_.coverage());
   if (!was_continued && !setup_.options.should_stop() &&
       !(was_tested && std::ranges::any_of(table.rows, is_news))) {
     return;

@@ -6,6 +6,9 @@
 // 3. The other planned trials. These begin with each kind of fault once at each command.
 // 4. The other rows, and then the random trials of a budget.
 //
+// If a setting has changed since the baseline, a row is likelier to fail than the code. The
+// workloads, which cost the start of further processes, then move to the third part.
+//
 // Results are added in this order, so they do not depend on the threads. A pass needs the whole
 // queue. stop_rule.h says when a test that has failed ends.
 #pragma once
@@ -72,7 +75,7 @@ class Course {
  private:
   bool plan_table(engine::Share share = {});
   bool plan_search(engine::Share share = {});
-  void run_plan();
+  void run_first_parts();
   engine::AddResult try_limits(Row id, const std::vector<std::uint64_t>& forms);
   engine::Next check_lost_rows();
   engine::Next add_form(std::uint64_t form, RowMeasurement measured);

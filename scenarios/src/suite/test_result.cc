@@ -82,7 +82,8 @@ std::vector<std::string> TestResult::warnings() const {
 }
 
 std::string TestResult::why_untested() const {
-  if (result.early_end == search::EarlyEnd::busy_loop) return "";
+  using enum search::EarlyEnd;
+  if (result.early_end == busy_loop || result.early_end == first_failure) return "";
   if (std::ranges::any_of(findings, &ExplainedExample::fails)) return "";
   const auto lacking = engine::why_untested(result.coverage());
   return lacking ? result.gap_text(*lacking) : gap;
