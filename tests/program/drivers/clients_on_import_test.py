@@ -55,7 +55,7 @@ PROJECTS = [
     case("py", FROM_URL, False),
     case("py", PING, False),
     case("py", FROM_URL + f'sha = client.script_load("{RELEASE}")', False, marks=()),
-    case("py", FROM_URL + 'client.get("setting"), client.eval("return redis.call(\'GET\', KEYS[1])", 1, "setting")', False, marks=()),
+    case("py", FROM_URL + 'client.get("k"), client.eval("return redis.call(\'GET\', KEYS[1])", 1, "k")', False, marks=()),
     case("py", WRITE, True, marks=()),
     case("py", FROM_URL + 'client.eval("local run = redis.call; return run(\'TIME\')", 0)', True, marks=()),
     case("py", FROM_URL + "client.time()", True),
@@ -102,7 +102,8 @@ def test_shared_start_has_the_answers_of_its_own_run():
     source = FROM_URL + 'seen = client.get("job")\nset_key = client.set\n' \
         'client.set = lambda *words, **options: print("saw a key:", seen is not None) or set_key(*words, **options)'
     restart = {"crash": "B", "at": "100ms", "restart_after": "100ms"}
-    clients = {"A": [{"acquire": "job"}, {"work": "1s"}, {"release": "job"}], "B": [{"sleep": "2s"}, {"acquire": "job"}, {"release": "job"}]}
+    clients = {"A": [{"acquire": "job"}, {"work": "1s"}, {"release": "job"}],
+               "B": [{"sleep": "2s"}, {"acquire": "job"}, {"release": "job"}]}
     assert "saw a key: True" not in run("py", source, clients=clients).output
     assert "B: saw a key: True" in run("py", source, clients=clients, faults=[restart]).text
 

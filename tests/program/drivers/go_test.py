@@ -45,7 +45,7 @@ def test_go_module():
     subprocess.run(["go", "vet", "./..."], check=True)
     starter.assert_line("client.Del(")
     starter.edit("time.Sleep(retry)", "time.Sleep(wait * 3)")
-    starter.assert_line("time.Sleep(", CRASH, "blocked at")
+    starter.assert_line("time.Sleep(", CRASH, "blocked at", lock={"retry": "200ms"})  # Or it is a slow poll.
 
 
 def test_driver_of_the_guide_sees_a_shorter_ttl_in_an_internal_package():

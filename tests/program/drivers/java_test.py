@@ -31,7 +31,7 @@ def test_java():
     starter = new_starter()
     starter.assert_line("redis.del(")
     starter.edit("Thread.sleep(RETRY_MS)", "Thread.sleep(30_000)")
-    starter.assert_line("Thread.sleep(", CRASH, "blocked at")
+    starter.assert_line("Thread.sleep(", CRASH, "blocked at", lock={"retry": "200ms"})  # Or it is a slow poll.
 
 
 def test_error_that_ends_a_java_thread_is_a_library_crash():
@@ -216,7 +216,7 @@ def test_spring_starter_is_red_at_its_line(starter):
 
 def test_spring_bean_goes_from_red_to_green(starter):
     boots_client = "org.springframework.boot.autoconfigure.data.redis.RedisAutoConfiguration"
-    write(starter.driver, recipes("java")[1].replace("RedisConfig", boots_client))
+    write(starter.driver, recipes("java")[1].replace("ShopApplication", f"{boots_client}.class, StockLock"))
     lock = {"env": {"SPRING_DATA_REDIS_HOST": "{n1.host}", "SPRING_DATA_REDIS_PORT": "{n1.port}"}}
     source = Path(SOURCE)
     starter.assert_line("redis.delete(", file=source, lock=lock)
