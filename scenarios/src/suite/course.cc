@@ -159,8 +159,9 @@ engine::AddResult Course::try_limits(Row id, const std::vector<std::uint64_t>& f
 // A row of the baseline that no longer applies fails without a run.
 Next Course::check_lost_rows() {
   for (const TableRow& row : table_->table().rows) {
-    if (!row.applies && setup_.fails(row))
+    if (!row.applies && setup_.fails(row)) {
       return rule_.after_row(row, /*has_failed=*/true, result_);
+    }
   }
   return Next::go_on;
 }

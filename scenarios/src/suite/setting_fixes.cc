@@ -290,7 +290,8 @@ class FixSearch {
   // Adds the attempt to each row that it fixes.
   void offer(const Attempt& attempt) {
     if (attempt.missed == missed_) return;
-    const TableFix fix{options_of(attempt.fix), attempt.fix.described(), attempt.test->command()};
+    const TableFix fix{
+        options_of(attempt.fix), attempt.fix.described(), attempt.test->command(), {}};
     std::vector<Row> rows;
     for (const auto& [id, column] : missed_) {
       if (attempt.missed.contains({id, column})) continue;
@@ -310,6 +311,7 @@ class FixSearch {
     const std::string options = options_of(attempt.fix);
     setup_.options.on_progress("checking the rest of the test with " + options);
     FixCheck checked;
+    checked.is_done = true;
     if (!keeps_holders(attempt.fix, *attempt.test)) {
       checked.worse = worse_rows(*unchanged.test, *attempt.test);
       checked.outdated_rows = outdated_rows(*attempt.test);
@@ -318,7 +320,7 @@ class FixSearch {
 
     for (TableRow& row : done_.table->rows) {
       for (TableFix& fix : row.fixes) {
-        if (fix.options == options) fix.checked = checked;
+        if (fix.options == options) fix.check = checked;
       }
     }
   }

@@ -39,6 +39,7 @@ struct TableRow;
 
 // What a fix does to the rest of the test.
 struct FixCheck {
+  bool is_done = false;      // False, and the rest is empty, if the test has ended first.
   std::string failure = {};  // Why the fix's command still fails, or "".
   // The rows that the settings make worse. Their `before` has the figures without the settings.
   std::vector<TableRow> worse;
@@ -48,11 +49,11 @@ struct FixCheck {
 
 // Settings with which a row was measured again, and met the requirement that it had missed.
 struct TableFix {
-  std::string options;                   // Such as "--set lock.ttl=20s".
-  report::TestedFix words;               // It has no outcome.
-  std::string command;                   // Tests the lock file with the settings.
-  ByColumn<bool> meets = {};             // The missed cells that it meets.
-  std::optional<FixCheck> checked = {};  // Empty if the test has ended before that was known.
+  std::string options;      // Such as "--set lock.ttl=20s".
+  report::TestedFix words;  // It has no outcome.
+  std::string command;      // Tests the lock file with the settings.
+  FixCheck check;
+  ByColumn<bool> meets = {};  // The missed cells that it meets.
 };
 
 // A row of the table, or one of its forms.

@@ -185,13 +185,12 @@ Json table_json(const Table& table) {
     }
     if (!row.gap.empty()) entry["gap"] = report::valid_utf8(row.gap);
     for (const TableFix& fix : row.fixes) {
-      entry["fixes"].push_back(
-          {{"options", report::valid_utf8(fix.options)},
-           {"command", report::valid_utf8(fix.command)},
-           {"advice", report::valid_utf8(advice_text(fix))},
-           {"price", price_text(fix)},
-           {"checked", fix.checked.has_value()},
-           {"still_fails", report::valid_utf8(fix.checked ? fix.checked->failure : "")}});
+      entry["fixes"].push_back({{"options", report::valid_utf8(fix.options)},
+                                {"command", report::valid_utf8(fix.command)},
+                                {"advice", report::valid_utf8(advice_text(fix))},
+                                {"price", price_text(fix)},
+                                {"checked", fix.check.is_done},
+                                {"still_fails", report::valid_utf8(fix.check.failure)}});
     }
     for (const TableRow& form : row.forms) {
       if (!form.form_name().empty()) {

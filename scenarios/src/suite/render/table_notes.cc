@@ -256,8 +256,7 @@ std::string no_fix_text(const TableRow& row) {
 
 // Returns the sentences about what still fails with the fix, or "".
 std::string still_fails_text(const TableFix& fix) {
-  if (!fix.checked) return "";
-  const FixCheck& checked = *fix.checked;
+  const FixCheck& checked = fix.check;
   if (!checked.failure.empty()) {
     return "With this fix, the test still fails: " + checked.failure + ".";
   }
@@ -269,7 +268,8 @@ std::string still_fails_text(const TableFix& fix) {
 void add_fix_details(const Table& table, const TableRow& row, std::vector<Detail>& details) {
   if (!row.misses_requirement() || !row.measured.figures) return;
   for (const TableFix& fix : row.fixes) {
-    details.push_back({fix.checked ? "tested fix" : "found fix", fix.command, /*is_command=*/true});
+    details.push_back(
+        {fix.check.is_done ? "tested fix" : "found fix", fix.command, /*is_command=*/true});
     details.push_back({"", advice_text(fix) + " " + price_text(fix)});
     if (const std::string rest = still_fails_text(fix); !rest.empty()) {
       details.push_back({"", rest});
@@ -307,9 +307,9 @@ std::string price_text(const TableFix& fix) {
   std::string cells =
       " This is partly checked: it breaks no requirement, but the test ended before it had tried "
       "the other rows and the search.";
-  if (fix.checked) {
+  if (fix.check.is_done) {
     cells.clear();
-    for (const Column column : kColumns) cells += worse_cells_text(fix.checked->worse, column);
+    for (const Column column : kColumns) cells += worse_cells_text(fix.check.worse, column);
   }
   if (cells.empty()) cells = " No cell of the table gets worse than it is now.";
   const std::string& price = fix.words.price;
