@@ -1,5 +1,7 @@
 #include "scenarios/src/search/leads.h"
 
+#include <ranges>
+
 #include "reports/check/record/record.h"
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/plan/trial_parts.h"
@@ -108,6 +110,35 @@ std::optional<model::Scenario> with_idle_owner(const model::Scenario& scenario,
   return with_rivals(scenario, record, owner, Duration(key->deadline), std::move(faults));
 }
 
+// Removes what the client does while it holds a lock.
+void remove_jobs(std::vector<model::Step>& steps) {
+  using enum model::Step::Kind;
+  std::erase_if(steps, [](const model::Step& step) {
+    return step.kind == read || step.kind == work || step.kind == check_held ||
+           step.kind == extend || step.kind == write;
+  });
+  for (model::Step& step : steps) remove_jobs(step.steps);
+}
+
+// Adds a rival that tries once, because a key that survives its release may expire too soon to harm
+// a waiter. That try must succeed only if nobody else wants the lock, and if the release came
+// within the lease. So the other clients are silent, and the owner has no job: a repeated acquire
+// may have used up most of its lease.
+std::optional<model::Scenario> with_single_try(const model::Scenario& scenario,
+                                               const report::Record& record,
+                                               const report::Grant& owner, Duration at) {
+  auto next = with_rivals(scenario, record, owner, at, scenario.faults);
+  if (!next) return std::nullopt;
+
+  for (model::ClientSpec& client : next->clients | std::views::take(scenario.clients.size())) {
+    if (client.name != record.actor(owner.actor)) client.steps.clear();
+    remove_jobs(client.steps);
+  }
+  next->clients.back().steps.at(1) =
+      plan::acquire_step(scenario, record.resource(owner.resource), {});
+  return with_workload(scenario, next->clients, next->faults, next->until);
+}
+
 }  // namespace
 
 std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
@@ -126,9 +157,14 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
 
   const report::Record record(history);
   const report::Grant& owner = record.grants[lead.grant];
+  if (lead.is(acquire_ran_twice)) {
+    const history::Nanos job = owner.release_called.at - owner.returned.at;
+    return with_single_try(scenario, record, owner,
+                           Duration(lead.overlap.begin - job + check::kTransit));
+  }
+
   history::Nanos at =
       lead.event == check::kNoEvent ? lead.overlap.begin : record.event(lead.event).at;
-  if (lead.is(acquire_ran_twice)) at = lead.overlap.begin + check::kTransit;
   if (lead.is(short_ttl, wrong_deadline, false_renewal)) {
     at = record.key_spans[owner.last_key].to;
     if (at >= owner.section.end) {
@@ -142,20 +178,7 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
     const std::string process = process_of(scenario, record.actor(owner.actor));
     faults.push_back(plan::on_process(model::Crash{}, process, {.at = Duration(at + 1)}));
   }
-  auto next = with_rivals(scenario, record, owner, Duration(at), std::move(faults));
-
-  // A key that survives its release may expire too soon to harm a caller that waits. So use a rival
-  // that tries only once, and silence the other clients: a try must succeed only if the lock is
-  // free and nobody else wants it.
-  if (next && lead.is(acquire_ran_twice)) {
-    for (std::size_t i = 0; i < scenario.clients.size(); ++i) {
-      if (next->clients[i].name != record.actor(owner.actor)) next->clients[i].steps.clear();
-    }
-    next->clients.back().steps.at(1) =
-        plan::acquire_step(scenario, record.resource(owner.resource), {});
-    return with_workload(scenario, next->clients, next->faults, next->until);
-  }
-  return next;
+  return with_rivals(scenario, record, owner, Duration(at), std::move(faults));
 }
 
 }  // namespace holdfast::search

@@ -190,7 +190,7 @@ TrialResult run_trial(const plan::Subject& subject, const std::optional<model::S
     keep_best(result.sum, example_of(finding, *scenario, run, trial, is_accepted));
   }
 
-  // Follow the leads, until one of them ends the test.
+  // Try to turn each suspicious command into harm (see leads.h), until such a run ends the test.
   const bool follows_leads = trial.follows_leads && options.follows_leads && !was_cut;
   for (const check::Finding& lead : result.violations) {
     if (!follows_leads || result.ends_test(subject, options)) break;

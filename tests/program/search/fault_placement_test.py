@@ -4,6 +4,7 @@ import re
 
 import pytest
 from harness.locks import SET, THREE_MASTERS, assert_bug, driver, flawed, home_made, judge, protocol, search, service
+from harness.program import LOCKS
 
 
 @pytest.mark.long
@@ -34,6 +35,17 @@ def test_lead_is_a_bug_only_with_harm():
     result = search(long_ttl, "--faults crash")
     assert_bug(result, "long-ttl")
     assert result.searches[0]["runs"] == 1
+
+
+@pytest.mark.drivers
+@pytest.mark.parametrize("retry", ["200ms", "2500ms"])
+def test_acquire_that_ran_twice_is_followed_to_its_harm_however_late_it_is_repeated(retry):
+    def counting(**options):
+        lock = {"driver": str(LOCKS / "planted/hold-count.js"), "ttl": "3s", "retry": retry, "options": options}
+        return search(lock, "--faults drop_reply")
+
+    assert_bug(counting(mistake="double-count"), "acquire-ran-twice")
+    assert counting().status == 0
 
 
 def test_lead_of_a_random_run_can_be_replayed():
