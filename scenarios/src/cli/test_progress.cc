@@ -144,16 +144,16 @@ std::string TestProgress::stamped(const std::string& text) const {
 // Describes the first file that is being tested.
 void TestProgress::show_status_of_files() {
   const auto running = std::ranges::find(files_, File::State::running, &File::state_);
+  const auto finished = std::ranges::count(files_, File::State::finished, &File::state_);
   std::string text = running == files_.end() ? "" : running->text();
-  if (text.empty()) {
+  if (finished > 0 && finished == std::ssize(files_)) {
+    text = "writing the reports";
+  } else if (text.empty()) {
     text = "planning the runs; " + report::counted(util::total_work.simulations, "simulation") +
            " so far";
   }
   std::string of_files;
-  if (files_.size() > 1) {
-    const auto finished = std::ranges::count(files_, File::State::finished, &File::state_);
-    of_files = fmt::format("; {} of {} files done", finished, files_.size());
-  }
+  if (files_.size() > 1) of_files = fmt::format("; {} of {} files done", finished, files_.size());
 
   const double seconds = running == files_.end() ? 0 : running->seconds_left();
   const std::string line = stamped(text + time_left_text(seconds) + of_files);
