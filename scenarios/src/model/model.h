@@ -572,6 +572,7 @@ struct Requirement {
 struct SleepingWaiters {
   Duration interval{};    // The mean time from one poll to the next. It is positive.
   Duration least_wait{};  // An acquire with a shorter wait makes all its polls.
+  std::optional<Duration> own_wait = {};  // When a call gives up, if it ignores the caller's wait.
 };
 
 // The ways in which a search makes its runs cheaper. A run that has used one may differ from the

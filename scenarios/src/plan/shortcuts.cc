@@ -8,6 +8,7 @@
 #include "reports/check/record/record.h"
 #include "reports/check/thresholds.h"
 #include "scenarios/src/model/read/parse.h"
+#include "scenarios/src/model/text/duration.h"
 #include "scenarios/src/plan/probe.h"
 #include "scenarios/src/plan/workload.h"
 
@@ -110,6 +111,19 @@ Duration mean_of(std::span<const Duration> times) {
   return std::reduce(times.begin(), times.end()) / std::ssize(times);
 }
 
+// Returns how long the last client's calls wait, if that is not what the caller has asked for,
+// within `slack`. A project's function has a limit of its own, or none.
+std::optional<Duration> own_wait_in(const Probe& seen, Duration slack) {
+  const report::Record record(seen.history());
+  for (const report::Grant& call : record.all_grants()) {
+    if (call.actor != seen.scenario.clients.size() || !call.returned.happened()) continue;
+    const Duration took(call.returned.at - call.called.at), overrun = took - Duration(call.wait);
+    if (call.acquired && overrun > slack) return model::kMaxDuration;
+    if (!call.acquired && std::chrono::abs(overrun) > slack) return took;
+  }
+  return std::nullopt;
+}
+
 // Repeats the run with sleeping waiters. Returns true if each acquire ends as it did, within
 // `slack`. A failed one counts only if `has_single_calls`, because other callers try again.
 bool is_same_when_sleeping(const Probe& exact, model::SleepingWaiters settings, Duration slack,
@@ -169,7 +183,9 @@ std::optional<model::SleepingWaiters> find_sleeping_waiters(const model::Scenari
     const bool sleeps_always = least_wait == Duration();
     const Duration slack =
         std::ranges::max(intervals) + (sleeps_always ? Duration() : pause_between_calls(lock_file));
-    const model::SleepingWaiters settings{mean_of(intervals), least_wait};
+    const model::SleepingWaiters settings{
+        mean_of(intervals), least_wait,
+        sleeps_always ? own_wait_in(*release, slack) : std::nullopt};
     if (is_same_when_sleeping(*crash, settings, slack, sleeps_always) &&
         is_same_when_sleeping(*release, settings, slack, sleeps_always) &&
         is_same_when_sleeping(*outage, settings, slack + 2 * pause, /*has_single_calls=*/false)) {
