@@ -20,10 +20,10 @@ constexpr int kTimersPerSignOfLife = 64;
 // Returns true if the command neither writes a key nor asks for a time.
 bool is_timeless(std::string_view name) {
   constexpr auto kNames = std::to_array<std::string_view>(
-      {"auth",   "client",   "cluster",    "command",  "config",    "echo", "exists",
-       "get",    "hello",    "hget",       "hgetall",  "hmget",     "info", "lrange",
-       "mget",   "ping",     "psubscribe", "readonly", "role",      "scan", "script",
-       "select", "sentinel", "sismember",  "smembers", "subscribe", "type"});
+      {"auth",   "client", "cluster",    "command",   "config",   "echo",      "exists",
+       "get",    "hello",  "hget",       "hgetall",   "hmget",    "info",      "lrange",
+       "mget",   "ping",   "psubscribe", "quit",      "readonly", "role",      "scan",
+       "script", "select", "sentinel",   "sismember", "smembers", "subscribe", "type"});
   return std::ranges::count(kNames, name) > 0;
 }
 
@@ -80,6 +80,12 @@ KeptStart::State KeptStart::received(int socket, std::string reply, Nanos wall,
   return advance(traffic);
 }
 
+KeptStart::State KeptStart::closed(int socket, std::vector<Traffic>& traffic) {
+  if (!std::exchange(connections_.at(socket).is_quitting, false)) return State::failed;
+  answers_[socket].is_closed = true;
+  return advance(traffic);
+}
+
 std::vector<Traffic> KeptStart::abandon() {
   std::vector<Traffic> closings;
   for (const auto& [socket, connection] : std::exchange(connections_, {})) {
@@ -94,7 +100,7 @@ std::vector<Traffic> KeptStart::abandon() {
 // Goes through the rounds for which all answers are there.
 KeptStart::State KeptStart::advance(std::vector<Traffic>& traffic) {
   const auto waits = [](const auto& entry) {
-    return entry.second.is_connecting || entry.second.unanswered > 0;
+    return entry.second.is_connecting || entry.second.unanswered > 0 || entry.second.is_quitting;
   };
   while (std::ranges::none_of(connections_, waits)) {
     if (earlier_answers_.size() == kMostRoundsOfStart) return State::failed;
@@ -127,6 +133,7 @@ bool KeptStart::follow(const Traffic& traffic) {
     if (is_script ? !is_timeless_script(command[1]) : !is_timeless(name)) return false;
     // A subscription is confirmed for each channel.
     connection.unanswered += name.ends_with("subscribe") ? command.size() - 1 : 1;
+    connection.is_quitting |= name == "quit";
   }
 }
 
@@ -182,6 +189,7 @@ KeptStart::Round KeptStart::execute(const Answers& answers) {
   for (const auto& [socket, answer] : answers) {
     if (answer.is_connected) network.establish(socket);
     network.deliver(socket, answer.bytes);
+    if (answer.is_closed) network.sever(socket, /*error=*/0);
   }
 
   ClockPage clocks = machine_->clocks();

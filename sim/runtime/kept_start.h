@@ -5,7 +5,7 @@
 // answers at once. So the program's state depends only on those answers. If they are those of an
 // earlier run, the rounds come from a cache, and the run goes on from a snapshot of their end.
 //
-// The program's clocks are not those of the run, so this is only for commands that set up a
+// The program's clocks are not those of the run, so this is only for commands that set up or end a
 // connection, find a server or read a key. After any other command, a broken connection or a late
 // answer, the start has failed. The supervisor then starts the program in the run's own time.
 #pragma once
@@ -41,6 +41,7 @@ class KeptStart {
   State connected(int socket, std::vector<Traffic>& traffic);
   // `wall` is the client's wall clock in the run.
   State received(int socket, std::string reply, Nanos wall, std::vector<Traffic>& traffic);
+  State closed(int socket, std::vector<Traffic>& traffic);
 
   // Returns the program after a start that is done. It is valid until the next begin().
   const Snapshot& snapshot() const { return snapshots_.front().second; }
@@ -52,6 +53,7 @@ class KeptStart {
   struct Answer {
     bool is_connected = false;
     std::string bytes;
+    bool is_closed = false;
   };
   using Answers = std::map<int, Answer>;
   struct Round {
@@ -63,6 +65,7 @@ class KeptStart {
     bool is_connecting = true;
     sim::redis::RequestParser requests;
     std::size_t unanswered = 0;
+    bool is_quitting = false;  // The server has yet to close it.
   };
 
   State advance(std::vector<Traffic>& traffic);

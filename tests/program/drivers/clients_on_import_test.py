@@ -56,6 +56,7 @@ PROJECTS = [
     case("py", PING, False),
     case("py", FROM_URL + f'sha = client.script_load("{RELEASE}")', False, marks=()),
     case("py", FROM_URL + 'client.get("k"), client.eval("return redis.call(\'GET\', KEYS[1])", 1, "k")', False, marks=()),
+    case("py", FROM_URL + "client.quit(), client.connection_pool.disconnect(), client.ping()", False, marks=()),
     case("py", WRITE, True, marks=()),
     case("py", FROM_URL + 'client.eval("local run = redis.call; return run(\'TIME\')", 0)', True, marks=()),
     case("py", FROM_URL + "client.time()", True),
