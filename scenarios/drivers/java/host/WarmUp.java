@@ -26,22 +26,20 @@ final class WarmUp {
 
   /**
    * Uses spare instances of the driver if there are any, and they can be closed. Otherwise their
-   * threads and connections would remain, so it uses only the libraries on the class path.
+   * threads and connections would remain, so it uses only the libraries on the class path. It also
+   * does if the driver fails, as Redisson does by default when it finds only one Sentinel.
    */
   static void run(Callable<Driver> newDriver, UsedClasses used, Config config,
       List<Driver.Node> servers) throws Exception {
     config.cluster = false;
     for (int client = 0; client < CLIENTS; client++) {
       Driver spare = newDriver.call();
-      if (spare instanceof AutoCloseable closeable) {
-        attempt(() -> {
-          try (closeable) {
-            useDriver(spare, config, servers);
-          }
-        });
-      } else {
-        useLibraries(used, config, servers.get(0));
-      }
+      boolean hasWorked = spare instanceof AutoCloseable closeable && attempt(() -> {
+        try (closeable) {
+          useDriver(spare, config, servers);
+        }
+      });
+      if (!hasWorked) useLibraries(used, config, servers.get(0));
     }
     Hold.dismissThreads();
     for (String name : Stream.concat(used.ofProject().stream(), used.ofLibraries().stream()).toList()) {
@@ -54,11 +52,12 @@ final class WarmUp {
     System.gc(); // Each run then starts with an empty young generation.
   }
 
-  private static void attempt(AutoCloseable action) {
+  private static boolean attempt(AutoCloseable action) {
     try {
       action.close();
+      return true;
     } catch (Exception | LinkageError onlySlower) {
-      // The runs load the remaining classes themselves.
+      return false; // The runs load the remaining classes themselves.
     }
   }
 
