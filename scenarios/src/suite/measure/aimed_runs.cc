@@ -17,6 +17,11 @@ bool checks_tokens(const Stage& stage) {
   return stage.parts.resource != nullptr && stage.parts.resource->fencing;
 }
 
+bool needs_replicas(const Stage& stage) {
+  return std::ranges::any_of(stage.subject.scenario.servers,
+                             [](const auto& server) { return server.min_replicas_to_write > 0; });
+}
+
 // A holder with a bare majority loses the lock when its oldest key expires. Whether a rival takes
 // the other keys from it is a race, so this tries several seeds.
 WitnessPtr try_bare_majority(FormMeter& meter, Experiment experiment, const Observation& alone) {
@@ -78,13 +83,25 @@ void try_late_resume(FormMeter& meter, Experiment experiment, const Observation&
 // min-replicas-to-write, it then rejects writes, which can cost a holder its renewal. That begins
 // up to a second after the jump, at a time that depends on the seed.
 void try_rejected_renewal(FormMeter& meter, Experiment experiment) {
-  const auto needs_replicas = [](const auto& server) { return server.min_replicas_to_write > 0; };
-  if (std::ranges::none_of(meter.stage().subject.scenario.servers, needs_replicas)) return;
+  if (!needs_replicas(meter.stage())) return;
   Duration& after_grant = experiment.onset.when.after;
   after_grant = std::max<Duration>(Duration(), after_grant - Ms(900));
   for (; experiment.seed <= kSeedsOfRace && meter.record().tolerance() > Duration();
        ++experiment.seed) {
     meter.try_size(experiment, meter.record().tolerance());
+  }
+}
+
+// Those rejections can also hit a release. So A keeps doing jobs through that second, and a rival
+// then meets the key that is left.
+void try_rejected_release(FormMeter& meter, Experiment experiment) {
+  if (!needs_replicas(meter.stage())) return;
+  constexpr Ms kUntilNextAck(1'000);
+  experiment.earlier_jobs = static_cast<int>(kUntilNextAck / experiment.job);
+  experiment.rivals = {meter.stage().waiting_rival({})};
+  experiment.rivals.front().arrival += kUntilNextAck;
+  for (; experiment.seed <= kSeedsOfRace; ++experiment.seed) {
+    meter.try_size(experiment, meter.record().largest());
   }
 }
 
@@ -313,6 +330,7 @@ void FormMeter::aim_at_recovery(const Experiment& experiment) {
     try_diverged_replicas(*this, experiment);
   }
   if (phase == kBeforeAcquire && row_.id == Row::split_brain) try_forked_counter(*this, experiment);
+  if (phase == kGranted && row_.id == Row::server_clock) try_rejected_release(*this, experiment);
   if (phase == kGranted && row_.id == Row::client_crash) {
     try_crash_after_long_wait(*this, experiment);
   }
