@@ -161,15 +161,19 @@ def test_patched_netty_has_the_same_table_with_fewer_steps(library):
 
     tick = 0.11  # One tick of the timer, or the rounding.
     retry = 0.2  # The lock file's default.
-    (rows, steps), (original_rows, original_steps) = measure("1"), measure("0")
+    (original_rows, original_steps), (rows, steps) = measure("0"), measure("1")
     for row, original in zip(rows, original_rows, strict=True):
         assert (row["one_holder"], row["data"]) == (original["one_holder"], original["data"])
         assert row["tolerance"] == pytest.approx(original["tolerance"], abs=tick)
 
         # After a pause, a reply races with its timeout. The seed decides that race, but not alike for both timers.
-        # A caller that loses it may need one more attempt.
+        # A caller that loses it may need one more attempt, or leave its key. Some seed must then show that with both.
         slack = tick + retry if row["row"] == "pause" else tick
-        assert row["blocked"] == pytest.approx(original["blocked"], abs=slack)
+        if row["row"] == "pause" and row["blocked"] > original["blocked"] + slack:
+            holdfast(f"run {row['evidence'][-1]} --allow-exec --seeds 8 --set", f"max_blocked={row['blocked'] - slack:.2f}s",
+                     status=1, env=os.environ | {"HOLDFAST_PATCH_NETTY": "0"})
+        else:
+            assert row["blocked"] == pytest.approx(original["blocked"], abs=slack)
     assert steps < original_steps / 2
 
 
