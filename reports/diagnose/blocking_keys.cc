@@ -50,6 +50,19 @@ std::optional<Diagnosis> extra_count(const Record& record, const Grant& owner, c
   return Diagnosis{Cause::acquire_ran_twice, attempts[1], owner.index};
 }
 
+// Returns true if the owner's acquire rewrote a key with its own token that a finished call had
+// left, and its release then succeeded.
+bool entered_leftover(const Record& record, const Grant& owner, const KeySpan& key) {
+  const auto was_entered = [&](const StoredKey& old) {
+    return old.node == key.node && old.lock == key.lock && old.token == key.token &&
+           record.grants[old.grant].finished().before(owner.called) &&
+           owner.called.before(old.removed) && old.removed.before(owner.returned) &&
+           record.event(old.removed.event).is(Kind::key_set);
+  };
+  return owner.release_outcome == history::ReleaseOutcome::released &&
+         std::ranges::any_of(record.keys, was_entered);
+}
+
 // Diagnoses a key without a TTL, or with one that is too long, perhaps by a wrong clock.
 Diagnosis wrong_ttl(const Record& record, const KeySpan& key) {
   Diagnosis found{Cause::key_without_ttl, key.opened, key.grant};
@@ -129,8 +142,15 @@ Diagnosis leftover_key(const Record& record, const KeySpan& key, Nanos at) {
         is_abandoned ? Excuse::abandoned_key : data_loss(record.contract_input, {at, at});
     if (excuse != Excuse::none) return {.grant = key.grant, .excuse = excuse};
   }
-  return {Cause::key_left_behind, kNoEvent, key.grant,
-          is_of_lease ? LockCall::release : LockCall::acquire};
+
+  Diagnosis found{Cause::key_left_behind, kNoEvent, key.grant,
+                  is_of_lease ? LockCall::release : LockCall::acquire};
+  if (is_of_lease && entered_leftover(record, owner, key)) {
+    found.remedy =
+        "The acquire re-entered a hold that an earlier call had left in the key. Give every "
+        "acquire its own owner id, or let the client count the holds.";
+  }
+  return found;
 }
 
 }  // namespace

@@ -1,9 +1,11 @@
 #include "scenarios/src/search/leads.h"
 
-#include <ranges>
+#include <algorithm>
+#include <optional>
 
 #include "reports/check/record/record.h"
 #include "scenarios/src/model/read/parse.h"
+#include "scenarios/src/plan/probe.h"
 #include "scenarios/src/plan/trial_parts.h"
 
 namespace holdfast::search {
@@ -69,14 +71,18 @@ std::optional<model::Scenario> with_longer_hold(const model::Scenario& scenario,
                    std::chrono::ceil<plan::Ms>(Duration(loss.overlap.end) + 2 * more));
 }
 
+// Returns for how long the end of a fault may excuse a blocked lock.
+Duration excused_time(const report::Record& record, const report::Grant& owner) {
+  return Duration(check::longest_stall(owner.lease, owner.setup->poll) +
+                  record.contract_input.reconnect);
+}
+
 // Adds rivals for all permits of the owner's lock. They wait for longer than any stall may last.
 std::optional<model::Scenario> with_rivals(const model::Scenario& scenario,
                                            const report::Record& record, const report::Grant& owner,
                                            Duration from, plan::Faults faults) {
   using enum model::Step::Kind;
-  const Duration stall(check::longest_stall(owner.lease, owner.setup->poll) +
-                       record.contract_input.reconnect);
-  const plan::Ms wait = std::chrono::ceil<plan::Ms>(2 * stall);
+  const plan::Ms wait = std::chrono::ceil<plan::Ms>(2 * excused_time(record, owner));
   const std::string key = record.resource(owner.resource);
 
   plan::Clients clients = scenario.clients;
@@ -120,31 +126,70 @@ void remove_jobs(std::vector<model::Step>& steps) {
   for (model::Step& step : steps) remove_jobs(step.steps);
 }
 
+// Leaves only the calls of the owner: the other clients are silent, and it has no job.
+plan::Clients only_calls_of(const std::string& owner, plan::Clients clients) {
+  for (model::ClientSpec& client : clients) {
+    if (client.name != owner) client.steps.clear();
+    remove_jobs(client.steps);
+  }
+  return clients;
+}
+
 // Adds a rival that tries once, because a key that survives its release may expire too soon to harm
 // a waiter. That try must succeed only if nobody else wants the lock, and if the release came
-// within the lease. So the other clients are silent, and the owner has no job: a repeated acquire
-// may have used up most of its lease.
+// within the lease, most of which a repeated acquire may have used up.
 std::optional<model::Scenario> with_single_try(const model::Scenario& scenario,
                                                const report::Record& record,
                                                const report::Grant& owner, Duration at) {
-  auto next = with_rivals(scenario, record, owner, at, scenario.faults);
+  model::Scenario alone = scenario;
+  alone.clients = only_calls_of(record.actor(owner.actor), scenario.clients);
+  auto next = with_rivals(alone, record, owner, at, scenario.faults);
   if (!next) return std::nullopt;
 
-  for (model::ClientSpec& client : next->clients | std::views::take(scenario.clients.size())) {
-    if (client.name != record.actor(owner.actor)) client.steps.clear();
-    remove_jobs(client.steps);
-  }
   next->clients.back().steps.at(1) =
       plan::acquire_step(scenario, record.resource(owner.resource), {});
   return with_workload(scenario, next->clients, next->faults, next->until);
 }
 
-}  // namespace
+// Lets the owner take the lock periodically from the time `at`, when it has left a key behind. If
+// that key counts holds, each turn renews it, and no release removes it. A rival tries after the
+// last turn, when the faults are too long ago to excuse its failure.
+std::optional<model::Scenario> with_returning_owner(const model::Scenario& scenario,
+                                                    const report::Record& record,
+                                                    const report::Grant& owner, Duration at) {
+  using enum model::Step::Kind;
+  const std::string key = record.resource(owner.resource);
+  const auto period = std::chrono::ceil<plan::Ms>(Duration(owner.lease * 3 / 4));
+  const auto turns = static_cast<int>(2 + (at + excused_time(record, owner)) / period);
 
-std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
-                                           const history::History& history,
-                                           const check::Finding& lead,
-                                           const plan::FaultFilter& filter) {
+  plan::Clients clients = only_calls_of(record.actor(owner.actor), scenario.clients);
+  std::vector<model::Step>& steps = clients[owner.actor - 1U].steps;
+  const auto lets_key_expire = [&](const model::Step& step) {
+    return step.kind == sleep && step.duration > period && &step != &steps.front();
+  };
+  steps.erase(std::ranges::find_if(steps, lets_key_expire), steps.end());
+  steps.push_back({.kind = repeat,
+                   .times = turns,
+                   .steps = {plan::acquire_step(scenario, key, {}),
+                             {release, key},
+                             {.kind = sleep, .duration = period}}});
+
+  // Only a run shows when the last turn ends.
+  const auto seen = plan::probe(ending_at(scenario, clients, scenario.faults, 2 * turns * period));
+  if (!seen) return std::nullopt;
+  Duration released = {};
+  for (const history::Event& event : seen->history().events) {
+    if (event.is(history::Kind::release_returned)) released = Duration(event.at);
+  }
+  return with_single_try(seen->scenario, record, owner,
+                         released + Duration(check::kBackgroundGrace + check::kTransit));
+}
+
+// Returns the addition that fits the lead's cause best.
+std::optional<model::Scenario> with_chance_of_harm(const model::Scenario& scenario,
+                                                   const history::History& history,
+                                                   const check::Finding& lead,
+                                                   const plan::FaultFilter& filter) {
   using enum check::Cause;
   if (lead.is(check::Excuse::slow_recovery)) return with_patient_waiter(scenario, lead, filter);
   if (lead.is(check::Excuse::watchdog_gives_up) && lead.first_actor != 0) {
@@ -179,6 +224,26 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
     faults.push_back(plan::on_process(model::Crash{}, process, {.at = Duration(at + 1)}));
   }
   return with_rivals(scenario, record, owner, Duration(at), std::move(faults));
+}
+
+}  // namespace
+
+std::vector<model::Scenario> follow_lead(const model::Scenario& scenario,
+                                         const history::History& history,
+                                         const check::Finding& lead,
+                                         const plan::FaultFilter& filter) {
+  std::vector<model::Scenario> all;
+  const auto add = [&](std::optional<model::Scenario> next) {
+    if (next && filter.allows_all(next->faults)) all.push_back(std::move(*next));
+  };
+  add(with_chance_of_harm(scenario, history, lead, filter));
+
+  if (lead.is(check::Cause::key_left_behind) && lead.grant != 0 && !scenario.faults.empty()) {
+    const report::Record record(history);
+    add(with_returning_owner(scenario, record, record.grants[lead.grant],
+                             Duration(lead.overlap.begin)));
+  }
+  return all;
 }
 
 }  // namespace holdfast::search

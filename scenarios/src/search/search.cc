@@ -192,14 +192,16 @@ TrialResult run_trial(const plan::Subject& subject, const std::optional<model::S
 
   // Try to turn each suspicious command into harm (see leads.h), until such a run ends the test.
   const bool follows_leads = trial.follows_leads && options.follows_leads && !was_cut;
+  bool has_ended = !follows_leads || result.ends_test(subject, options);
   for (const check::Finding& lead : result.violations) {
-    if (!follows_leads || result.ends_test(subject, options)) break;
+    if (has_ended) break;
     if (lead.is_bug() || (trial.spent_leads && trial.spent_leads->contains(lead))) continue;
-    const auto next = follow_lead(*scenario, run.history(), lead, options.filter);
-    if (!next || !options.filter.allows_all(next->faults)) continue;
-    const TrialSettings once{.index = trial.index, .seed = trial.seed, .follows_leads = false};
-    result.follow_ups.push_back({lead, run_trial(subject, next, options, once)});
-    if (result.follow_ups.back().result.ends_test(subject, options)) break;
+    for (const auto& next : follow_lead(*scenario, run.history(), lead, options.filter)) {
+      if (has_ended) break;
+      const TrialSettings once{.index = trial.index, .seed = trial.seed, .follows_leads = false};
+      result.follow_ups.push_back({lead, run_trial(subject, next, options, once)});
+      has_ended = result.follow_ups.back().result.ends_test(subject, options);
+    }
   }
 
   // A run that was cut short, as by a busy loop, counts as finished only if it found a violation

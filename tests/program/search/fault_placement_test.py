@@ -48,6 +48,19 @@ def test_acquire_that_ran_twice_is_followed_to_its_harm_however_late_it_is_repea
     assert counting().status == 0
 
 
+@pytest.mark.parametrize("fault", ["drop_reply", "error"])
+@pytest.mark.parametrize(("ttl_ms", "wait_s", "release_errors"),
+                         [(2000, 0, "hidden"), pytest.param(10000, 10, "raised", marks=pytest.mark.long)])
+def test_leftover_hold_count_is_followed_through_later_turns_of_its_owner(fault, ttl_ms, wait_s, release_errors):
+    def counted_by(side):
+        env = {"COUNTED_BY": side, "TTL_MS": str(ttl_ms), "WAIT_S": str(wait_s), "RELEASE_ERRORS": release_errors}
+        lock = {"driver": str(LOCKS / "counts_holds.py"), "ttl": f"{ttl_ms}ms", "env": env}
+        return search(lock, f"--faults {fault} --max-faults 1")
+
+    assert_bug(counted_by("server"), "key-left-behind", "let the client count the holds")
+    assert counted_by("client").status == 0
+
+
 def test_lead_of_a_random_run_can_be_replayed():
     # A server with the name of a generated client turns the planned trials off.
     result = search({"protocol": "setnx-only", "ttl": "2s"}, "--budget 3runs", servers={"N": {}})
