@@ -47,7 +47,7 @@ class Result:
     cpu_seconds: float  # Of the whole command, including its drivers.
     folder: pathlib.Path  # Has the reports and output.txt.
     is_complete: bool = True  # False if a run of a search was too long, or a bug or CPU_LIMIT ended the search.
-    table: list = dataclasses.field(default_factory=list)  # Of a complete search, as in findings.json.
+    table: list = dataclasses.field(default_factory=list)  # As in findings.json.
     work: float = None  # The job of that table, in seconds.
     is_interrupted: bool = False  # By CPU_LIMIT.
     # Only for a scenario: how many runs had all facts, and whether a client got the lock.
@@ -105,7 +105,7 @@ class Program:
             result = self.search(file, None, identity, environment, arguments)
             bugs = [one for one in result.findings if one.label == "bug"]
             blocking = {one.id: "Another bug" for one in bugs if one.id not in accepted}
-            has_ended_early = not (result.is_complete or result.is_interrupted or result.table)
+            has_ended_early = not (result.is_complete or result.is_interrupted)
             if not has_ended_early or not blocking or any(map(is_wanted, bugs)):
                 return result
             accepted |= blocking
