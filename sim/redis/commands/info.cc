@@ -124,8 +124,14 @@ void persistence_section(Execution& run, InfoText& info) {
   info.line("aof_enabled", std::int64_t{aof ? 1 : 0});
   info.line("aof_rewrite_in_progress", std::int64_t{0});
   info.line("aof_rewrite_scheduled", std::int64_t{0});
+  info.line("aof_last_rewrite_time_sec",
+            std::int64_t{disk.aof_origin() == Disk::AofOrigin::rewritten ? 0 : -1});
   info.line("aof_last_bgrewrite_status", "ok");
   info.line("aof_last_write_status", "ok");
+  // The size of a snapshot is not simulated.
+  if (aof)
+    info.line("aof_base_size",
+              disk.aof_origin() == Disk::AofOrigin::created ? 0 : kEmptySnapshotBytes);
 }
 
 void stats_section(Execution& run, InfoText& info) {
@@ -134,6 +140,9 @@ void stats_section(Execution& run, InfoText& info) {
   };
   info.line("total_connections_received", run.server.sessions().received());
   const Replication::Syncs& syncs = run.server.replication().syncs();
+  if (!run.process.version().redis_version.starts_with("6.")) {
+    info.line("total_net_repl_input_bytes", syncs.bytes_received);
+  }
   info.line("sync_full", syncs.full);
   info.line("sync_partial_ok", syncs.partial);
   info.line("sync_partial_err", syncs.partial_rejected);

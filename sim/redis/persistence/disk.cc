@@ -35,6 +35,7 @@ void Disk::reset(Persistence mode) {
   rewritten_ = known_offset_ = 0;
   selected_ = kAnyDatabase;
   aof_exists_ = aof_enabled();
+  aof_origin_ = AofOrigin::created;
   postponed_since_.reset();
   last_fsync_second_ = aof_enabled() ? wall_second(process_.kernel().now()) : 0;
   next_flush_ = process_.timer_origin() + kKernelFlush;
@@ -400,7 +401,9 @@ std::optional<std::span<const Command>> Disk::load(Persistence mode) {
 }
 
 void Disk::loaded() {
+  const bool has_loaded_aof = aof_enabled() && aof_exists_;
   if (aof_enabled()) start_aof();
+  aof_origin_ = has_loaded_aof ? AofOrigin::loaded : AofOrigin::created;
   data_.propagation().set_aof(aof_enabled() ? this : nullptr);
   advanced_to_ = last_save_ = process_.kernel().now();
   next_flush_ = process_.timer_origin() + kKernelFlush;
@@ -424,6 +427,7 @@ void Disk::start_aof() {
   appended_ = written_ = synced_ = known_synced_ = surely_synced_ = 0;
   selected_ = kAnyDatabase;
   aof_exists_ = true;
+  aof_origin_ = AofOrigin::rewritten;
   fsyncing_ = torn_ = false;
   postponed_since_.reset();
   last_fsync_second_ = wall_second(process_.kernel().now());

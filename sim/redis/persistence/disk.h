@@ -73,6 +73,9 @@ class Disk : public EffectListener {
   void loaded();
   // Returns the RDB file that load() reads, or null.
   const Snapshot* startup_rdb() const { return rdb_exists_ && !aof_enabled() ? &rdb_ : nullptr; }
+  // Where the current process has its AOF from.
+  enum class AofOrigin : std::uint8_t { created, loaded, rewritten };
+  AofOrigin aof_origin() const { return aof_origin_; }
   void erase() { rdb_exists_ = aof_exists_ = torn_ = false; }  // The server must be stopped.
 
  private:
@@ -140,6 +143,7 @@ class Disk : public EffectListener {
   std::int64_t rewritten_ = 0;     // The number of commands appended before the last rewrite.
   int selected_ = kAnyDatabase;    // The database of the last SELECT in the AOF.
   bool aof_exists_ = false;
+  AofOrigin aof_origin_ = AofOrigin::created;
   bool torn_ = false;  // The AOF ends with an incomplete command.
 
   // The background fsync of `appendfsync everysec`.

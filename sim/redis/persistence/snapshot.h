@@ -9,6 +9,8 @@
 
 namespace holdfast::sim::redis {
 
+inline constexpr std::int64_t kEmptySnapshotBytes = 88;
+
 struct Snapshot {
   Databases keys;
   std::vector<std::string> libraries;  // The source code passed to FUNCTION LOAD.

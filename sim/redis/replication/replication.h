@@ -91,6 +91,7 @@ class Replication : public EffectListener {
     std::int64_t full = 0;
     std::int64_t partial = 0;
     std::int64_t partial_rejected = 0;
+    std::int64_t bytes_received = 0;  // As a replica.
   };
 
   // Handles REPLCONF or PSYNC from another server. Returns false for any other request.

@@ -198,12 +198,14 @@ void Replication::apply(const Message& message) {
       if (message->replid != replid()) shift_id(message->replid);
       link_is_up();
     }
+    const std::int64_t before = offset();
     for (const Command& command : message->commands) {
       if (command[0] == "REPLCONF") send_ack();
       command[0] == "CLUSTER" ? server_.cluster()->replay_setslot(command)
                               : server_.replay(command, backlog_.database);
       backlog_.append(command);
     }
+    syncs_.bytes_received += offset() - before;
     // Do not forward an empty message, which would circulate forever in a cycle of replicas.
     if (!message->commands.empty()) broadcast(message);
   }
@@ -219,6 +221,7 @@ void Replication::load(const ReplicationMessage& message) {
   server_.scripts().clear_libraries();
   server_.scripts().add_libraries(snapshot.libraries);
 
+  syncs_.bytes_received += kEmptySnapshotBytes;
   backlog_.restart(snapshot.offset);
   backlog_.replid = snapshot.replid;
   backlog_.database = snapshot.database;
