@@ -46,38 +46,41 @@ struct DeploymentOptions {
   // it has been up for longest_ttl (Redlock's "delayed restart"), and it must allow INFO. Several
   // nodes default to false. For a single instance, the default is wait_after_restart.
   std::optional<bool> durable_nodes = {};
-  // The longest ttl that any process uses on these nodes. Defaults to the longest that this client
-  // has used. If it is too short, a restarted node can grant a lock that is still held.
+  // The longest ttl that any process uses for the same key. Defaults to each lock's own. If it is
+  // too short, a restarted node can grant a lock that is still held.
   std::optional<Duration> longest_ttl = {};
-  // The most connections to one master for the locks that wait for a replica, at least 1.
-  // WAIT blocks its connection, so each of their keys gets its own while it is held or attempted.
-  // Further keys share them, with a warning. A connection confirms one write for each round trip
-  // to the replicas, so too many keys on it lose their leases. The default is an eighth of a
-  // process's usual 1,024 descriptors.
+  // The most connections to one master for the writes that wait for a replica, at least 1. WAIT
+  // blocks its connection, so each acquire gets its own while it runs. Further ones share them,
+  // with a warning. Renewals and releases open at most 16, or an eighth of this number if that is
+  // more. A connection confirms one write for each round trip to the replicas, so increase this if
+  // thousands of locks have distant replicas. The default is an eighth of a process's usual 1,024
+  // descriptors.
   int max_extra_connections = 128;
 
   // The safeguards. They use what INFO and the Sentinels reveal, so a proxy that hides the servers
-  // defeats them. Redlock has only the last one.
+  // defeats them. Redlock has only the last one. With any of them, a holder whose connection breaks
+  // checks its keys at once.
 
   // If the master has a replica online, one must confirm each acquire and renewal with WAIT. A
   // replica is not awaited once it is known to be dead: when a majority of the Sentinels or the
   // Cluster regards it as down or, without those, when the master has not heard from it for 10 s.
   // Neither is one that has been loading a full sync for 4 s. A crashed process is known at once.
   //
-  // No replica confirms a release. The client repeats one that it makes during a failover, but if
-  // the master crashes just after a release, the key can block the lock until it expires.
+  // With Sentinel, a renewal that no replica confirms still counts until the Sentinels' timers
+  // allow a failover. LockGuard::unlock() and Lease::release() also wait for a replica.
   bool wait_for_replica = true;
-  // A majority of the Sentinels must confirm the master after each acquire and renewal that no
-  // replica has confirmed. A new client needs replies from a majority of those that it lists.
+  // A majority of the Sentinels must confirm the master after each write, unless all the replicas
+  // that they know have confirmed it. An acquire waits up to 20 ms for the last replica, and Redis
+  // can add 100 ms to that. A new client needs replies from a majority of those that it lists.
   bool require_sentinel_majority = true;
-  // Grant no lock while a Sentinel reports a failover in progress, and count no renewal on the
-  // master that it is replacing. A failover lasts until the other replicas follow the new master,
-  // and at most Sentinel's failover-timeout for each stage.
+  // Count no write on a master that a Sentinel is replacing, unless all replicas have confirmed it.
+  // That lasts until the Sentinel names the new master, and at most its failover-timeout.
   bool wait_for_failover = true;
-  // If the client has known the server, and it restarts, grant no lock for longest_ttl. That time
-  // does not count towards LockOptions::unavailable_timeout. Has no effect if durable_nodes is set.
-  // An append-only file does not end the wait, because it may be new or lack its end. In a Cluster,
-  // the client knows a master from the time that it first asks for one of its keys.
+  // If the server restarts and may have lost keys, grant no lock for longest_ttl. That time does
+  // not count towards LockOptions::unavailable_timeout. Has no effect if durable_nodes is set. The
+  // guide says how the client finds out. It may connect to the replicas of a master that is younger
+  // than the ttl. In a Cluster, it knows a master from the time that it first asks for one of its
+  // keys.
   bool wait_after_restart = true;
   // Refuse a server that has a memory limit and any maxmemory-policy but noeviction. The client
   // checks each master, and again if it uses it 10 s later.

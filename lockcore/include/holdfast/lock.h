@@ -98,8 +98,10 @@ class [[nodiscard]] LockGuard {
 
   // All of the following throw LockError (operation_not_permitted) if the guard is empty.
 
-  // Like the methods of Lock. unlock() empties the guard.
+  // Like Lock::unlock(), and empties the guard. With wait_for_replica, it always waits for the
+  // replicas, so `released` also means that no failover brings the key back.
   UnlockResult unlock();
+  // Like the methods of Lock.
   ExtendResult extend();
   [[nodiscard]] std::int64_t fencing_token() const;
   [[nodiscard]] std::int64_t fencing_token(std::string_view key) const;
@@ -253,8 +255,9 @@ class Lock {
 
   // Releases the lock, which the calling thread must own, and reports whether the lease was still
   // valid. Returns when a majority of the nodes have deleted the key, or after one request timeout.
-  // The client then goes on trying in the background. A nested unlock of a recursive() lock sends
-  // nothing and gives `released`, or `already_expired` if the lease was lost.
+  // The client then goes on trying in the background. It waits for the replicas only while a
+  // Sentinel reports a failover; see LockGuard::unlock(). A nested unlock of a recursive() lock
+  // sends nothing and gives `released`, or `already_expired` if the lease was lost.
   UnlockResult unlock();
   // Renews the lease now for a full TTL, with or without LockOptions::watchdog. The calling thread
   // must be the owner.

@@ -13,7 +13,7 @@ enum class ReleaseOutcome : std::uint8_t {
   released,         // The lease was still valid, and a quorum deleted the key.
   already_expired,  // The lease had already ended. The key is now gone.
   not_owner,        // A quorum of nodes held another owner's token.
-  unknown,          // The replies were missing or inconclusive.
+  unknown,          // The replies were missing or inconclusive, or the replicas lack the deletion.
   // The key had disappeared while the lease was valid, as after a restart or a failover. Or the
   // lease had ended, and the key may remain.
   lost,

@@ -147,6 +147,7 @@ enum class ExecutionStatus : std::uint8_t {
 struct CallResult {
   ExecutionStatus status = ExecutionStatus::maybe_executed;
   Reply reply = {};  // Unless the status is `answered`, this is an error that gives the reason.
+  bool is_from_discovery = false;  // That error ended the search for the master.
 
   bool answered() const noexcept { return status == ExecutionStatus::answered; }
 };
@@ -163,6 +164,9 @@ bool is_redis_error(std::string_view text);
 bool is_permanent_error(std::string_view text);
 // Returns true if an ACL denied the command or one of its keys, or if the command is disabled.
 bool is_access_denied(std::string_view text);
+
+// Returns true if the server rejects the connection itself (protected mode or maxclients).
+bool is_rejection(const Reply& reply);
 
 // Returns true if `result` suggests that the server is no longer the master: READONLY, MASTERDOWN,
 // LOADING, UNBLOCKED, NOREPLICAS, or no reply to a command that was sent.
@@ -229,6 +233,15 @@ class PushListener {
   ~PushListener() = default;
 };
 
+// Hears when an established connection is lost or replaced.
+class BreakListener {
+ public:
+  virtual void on_break() = 0;  // Must not call the connection.
+
+ protected:
+  ~BreakListener() = default;
+};
+
 class RedisClient {
  public:
   RedisClient() = default;
@@ -263,6 +276,14 @@ class RedisClient {
   // connection is down, drops the command and connects. A connection that stays silent after the
   // command is replaced like one that does not answer a call.
   virtual void send_pubsub(Command command) = 0;
+
+  // Tells `listener` of each break for as long as it exists. close() is no break.
+  virtual void watch_breaks(const std::weak_ptr<BreakListener>& listener);
+
+ protected:
+  void report_break() const;
+
+  std::vector<std::weak_ptr<BreakListener>> break_listeners_;
 };
 
 // `co_await Call(...)` sends one command and returns its CallResult.

@@ -28,6 +28,10 @@ Instant earliest_expiry(const std::vector<std::shared_ptr<Lease>>& leases) {
   return first;
 }
 
+void hurry_release(const std::vector<std::shared_ptr<Lease>>& leases) {
+  for (const auto& lease : leases) static_cast<LeaseHandle&>(*lease).hurry_release();
+}
+
 // Marks the Lock as acquired. Returns false if a take_over() has displaced the acquiring thread.
 bool claim(LockState& state) {
   const std::lock_guard lock(state.mutex);
@@ -161,8 +165,9 @@ bool ClientCore::find_holder(const std::string& key, Duration timeout, HolderRes
 }
 
 bool ClientCore::release(const std::shared_ptr<LockState>& state, bool is_job_done,
-                         UnlockResult& result) {
+                         Confirmation confirmation, UnlockResult& result) {
   return executor_->run_nothrow([&] {
+    if (confirmation == Confirmation::in_failover) hurry_release(state->leases);
     if (is_job_done) static_cast<void>(state->leases.front()->mark_done());
     return release_leases(state, result);
   });
@@ -275,6 +280,7 @@ Task<void> ClientCore::release_held_leases() {
     }
   }
   std::ranges::sort(leases, {}, &Lease::acquisition);  // A simulation must not depend on a hash.
+  hurry_release(leases);
   LeaseSet all(executor_->env(), std::move(leases));
   co_await all.release();
 }

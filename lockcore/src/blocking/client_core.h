@@ -109,6 +109,9 @@ struct LockState {
   std::shared_ptr<const LossCallback> on_lost = nullptr;
 };
 
+// When an unlock waits until the replicas have the deletion too.
+enum class Confirmation : std::uint8_t { in_failover, always };
+
 class ClientCore final : public Observer {
  public:
   // `observer` may be null.
@@ -128,7 +131,8 @@ class ClientCore final : public Observer {
   bool acquire(const std::shared_ptr<LockState>& state, const LockOptions& options,
                const std::stop_token& stop, AttemptListener& listener, AcquireResult& result);
   bool find_holder(const std::string& key, Duration timeout, HolderResult& result);
-  bool release(const std::shared_ptr<LockState>& state, bool is_job_done, UnlockResult& result);
+  bool release(const std::shared_ptr<LockState>& state, bool is_job_done, Confirmation confirmation,
+               UnlockResult& result);
   bool hand_over(const std::shared_ptr<LockState>& state, std::string& ticket);
   bool move(const std::shared_ptr<LockState>& from, const std::shared_ptr<LockState>& to);
   bool extend(const std::shared_ptr<LockState>& state, ExtendResult& result);

@@ -14,6 +14,7 @@
 namespace holdfast {
 
 using detail::AcquireDeadline;
+using detail::Confirmation;
 using detail::describe_error;
 using detail::kGuardOwner;
 using detail::LockState;
@@ -271,15 +272,22 @@ bool unlock_nested(LockState& state) {
 }
 
 // Releases the keys in Redis, then local ownership. Called by the owner, its guard or ~Lock.
-UnlockResult release_leases(const std::shared_ptr<LockState>& state) {
+UnlockResult release_leases(const std::shared_ptr<LockState>& state,
+                            Confirmation confirmation = Confirmation::in_failover) {
   const bool was_lost = state->valid_until.exchange(LockState::kReleased) == LockState::kExpired;
   UnlockResult result;
-  if (!state->core->release(state, state->is_job_done && !was_lost, result)) {
+  if (!state->core->release(state, state->is_job_done && !was_lost, confirmation, result)) {
     result = {was_lost ? ReleaseOutcome::lost : ReleaseOutcome::unknown, closed_outcome().text};
   }
   for (auto& token : state->fencing_tokens) token = 0;
   leave(*state);
   return result;
+}
+
+UnlockResult unlock_guard(const std::shared_ptr<LockState>& state, Confirmation confirmation) {
+  if (!state->core->forked()) return release_leases(state, confirmation);
+  state->core->executor().leak_after_fork(state);
+  return {ReleaseOutcome::unknown, forked_outcome().text};
 }
 
 // Removes the loss callback, cancels queued calls to it, and waits for a running call.
@@ -343,7 +351,7 @@ ExtendResult extend_leases(const std::shared_ptr<LockState>& state) {
 
 void release_unused(const std::shared_ptr<LockState>& receiver) {
   UnlockResult ignored;
-  receiver->core->release(receiver, /*is_job_done=*/false, ignored);
+  receiver->core->release(receiver, /*is_job_done=*/false, Confirmation::in_failover, ignored);
 }
 
 // Takes the key over in Redis first, and local ownership only then. The local owner may be waiting
@@ -615,7 +623,7 @@ LockGuard& LockGuard::operator=(LockGuard&& other) noexcept {
 }
 
 LockGuard::~LockGuard() {
-  if (state_) unlock();
+  if (state_) unlock_guard(state_, Confirmation::in_failover);
 }
 
 const std::shared_ptr<LockState>& LockGuard::state() const {
@@ -625,11 +633,8 @@ const std::shared_ptr<LockState>& LockGuard::state() const {
 }
 
 UnlockResult LockGuard::unlock() {
-  const bool is_forked = state()->core->forked();
-  const std::shared_ptr<LockState> former = std::exchange(state_, nullptr);
-  if (!is_forked) return release_leases(former);
-  former->core->executor().leak_after_fork(former);
-  return {ReleaseOutcome::unknown, forked_outcome().text};
+  static_cast<void>(state());
+  return unlock_guard(std::exchange(state_, nullptr), Confirmation::always);
 }
 
 std::string LockGuard::hand_over() {

@@ -42,11 +42,10 @@ bool check_validity(const LeaseStates& leases, Instant now) {
 }
 
 // Returns true if an attempt failed because it ran out of time, and not because of a reply or a
-// lost connection. An attempt can time out after only half of the request timeout: WAIT gives up at
-// that point, and Sentinel discovery also ends before the deadline.
+// lost connection. An attempt can time out after only half of the request timeout, because Sentinel
+// discovery ends before the deadline.
 bool is_timeout(AcquireOutcome outcome, Duration elapsed, Duration request_timeout) {
-  return outcome == AcquireOutcome::no_replica_ack ||
-         (outcome == AcquireOutcome::unreachable && elapsed >= request_timeout / 2);
+  return outcome == AcquireOutcome::unreachable && elapsed >= request_timeout / 2;
 }
 
 // Returns true if a node of a take-over's quorum has the ticket's fencing token as its counter. One
@@ -70,8 +69,9 @@ Task<AttemptResult> attempt(const LeaseStates& leases) {
   // 1. Read the clock before sending anything. Validity is measured from this time.
   const Instant t1 = env.now();
   // The clean-up of an earlier attempt must stay on that attempt's connection.
-  const bool uses_wait = Safeguards(*first, /*is_renewal=*/false).replication().replicas > 0 &&
-                         std::ranges::none_of(leases, is_releasing);
+  const bool uses_wait =
+      Safeguards(*first, Safeguards::Write::attempt).replication().replicas > 0 &&
+      std::ranges::none_of(leases, is_releasing);
   for (const auto& lease : leases) {
     if (uses_wait) lease->connections().start_using_wait();
     lease->connections().borrow(first->connections());
@@ -125,7 +125,7 @@ Task<AttemptResult> attempt(const LeaseStates& leases) {
   co_return result;
 }
 
-// Lets a call that must wait for another owner do so without a connection of its own.
+// Lets a call whose attempt has written nothing wait without a connection of its own.
 void return_connection(const LeaseStates& leases) {
   if (std::ranges::any_of(leases, is_releasing)) return;
   for (const auto& lease : leases) lease->connections().use_shared();
@@ -181,7 +181,7 @@ Task<AttemptResult> retry_loop(const LeaseStates& leases, Instant called, std::s
       if (waiter.is_queued() && waiter.is_head()) waiter.share(last);
       break;
     }
-    if (last.outcome == AcquireOutcome::taken) return_connection(leases);
+    if (last.tally.count_if(wrote_nothing) == first.node_count()) return_connection(leases);
     waiter.join(leases[blocked]);
     if (waiter.is_head()) {
       co_await waiter.back_off(last, stop);
@@ -241,6 +241,7 @@ std::string validate_ticket(const std::string& ticket, const std::string& key,
 Task<std::shared_ptr<Lease>> activate_lease(std::shared_ptr<LeaseState> lease, Instant called) {
   Env& env = lease->env();
   lease->activate();
+  lease->connections().use_shared();
   env.spawn(run_watchdog(lease), ThreadRole::watchdog);
   co_await HitFailpoint(env, Failpoint::acquired);
 

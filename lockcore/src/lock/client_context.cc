@@ -6,10 +6,10 @@
 
 namespace holdfast {
 
-// A pending query to the Sentinels can outlive this object, and must not call its warn().
+// A pending query to the Sentinels can outlive this object, and must not call it.
 ClientContext::~ClientContext() {
   for (std::size_t node = 0; node < endpoints_.size(); ++node) {
-    if (const auto group = sentinels(node)) group->stop_warning();
+    if (const auto group = sentinels(node)) group->stop_callbacks();
   }
 }
 
@@ -17,8 +17,12 @@ SentinelPolicy ClientContext::sentinel_policy() {
   const bool is_single = endpoints_.size() == 1;
   return {.requires_majority = is_single && deployment_.require_sentinel_majority,
           .watches_failovers = is_single && deployment_.wait_for_failover,
-          .watches_replicas = is_single && deployment_.wait_for_replica,
-          .warn = [this](const std::string& text) { warn(text); }};
+          .watches_replicas =
+              is_single && (deployment_.wait_for_replica || waits_after_restart(deployment_, 1)),
+          .warn = [this](const std::string& text) { warn(text); },
+          .on_failover = [this] { notify_leases(); },
+          // A WAIT for the replicas of the former master would use up its whole timeout.
+          .on_move = [this] { facts(0).replicas = {}; }};
 }
 
 void ClientContext::warn_of_denied_queue(std::size_t node) {
@@ -35,8 +39,8 @@ void ClientContext::warn_of_refused_wake_ups(std::size_t node) {
 
 void ClientContext::warn_of_full_pool() {
   warn("more than " + std::to_string(deployment_.max_extra_connections) +
-       " keys that wait for a replica were in use at once, so they share connections and delay "
-       "each other; if renewals fail, increase max_extra_connections");
+       " keys that wait for a replica were attempted at once, so they share connections and delay "
+       "each other; if acquires fail, increase max_extra_connections");
 }
 
 void ClientContext::close() {
@@ -51,7 +55,9 @@ void ClientContext::close() {
 
 const std::shared_ptr<Link>& ClientContext::shared_link(std::size_t node) {
   auto& link = shared_links_[node];
-  if (!link) link = std::make_shared<Link>(connector_.connect(node, Role::commands));
+  if (link) return link;
+  link = std::make_shared<Link>(connector_.connect(node, Role::commands));
+  if (has_safeguards_) link->client->watch_breaks(breaks_);
   return link;
 }
 
@@ -86,6 +92,11 @@ void ClientContext::remove_lease(const LeaseEntry& entry) noexcept {
   leases_.back()->index = entry.index;
   leases_[entry.index] = leases_.back();
   leases_.pop_back();
+}
+
+void ClientContext::Breaks::on_break() {
+  ++count;
+  context.notify_leases();
 }
 
 void ClientContext::notify_leases() {

@@ -101,6 +101,10 @@ class ClientContext {
   std::size_t master_of(std::size_t node, std::string_view key) const {
     return is_cluster() ? slots()->owner(key) : node;
   }
+  const std::string& master_name(std::size_t master) const {
+    return is_cluster() ? slots()->endpoint(static_cast<SlotMap::Server>(master)).name
+                        : endpoints_[master].name;
+  }
   MasterFacts& facts(std::size_t master) { return facts_[master]; }
   Signal& identify_done() noexcept { return identify_done_; }
   FairnessBackoff& fairness() noexcept { return fairness_; }
@@ -110,17 +114,28 @@ class ClientContext {
   // Tells this client's waiters that it has released `key`. They need no message for that.
   void notify_waiters(const std::string& key);
   RenewalQueue& early_renewals() noexcept { return early_renewals_; }
+  RenewalQueue& renewals_with_wait() noexcept { return renewals_with_wait_; }
 
   std::uint64_t next_acquisition_id() noexcept { return ++acquisitions_; }
-  Duration longest_lease() const noexcept { return longest_lease_; }
-  void record_lease_length(Duration length) { longest_lease_ = std::max(longest_lease_, length); }
 
   // Acquired leases register here so that they can be woken after a reconnect or a restart.
   void add_lease(LeaseEntry& entry);
   void remove_lease(const LeaseEntry& entry) noexcept;
   void notify_leases();
+  // Returns how many leases have been acquired and still exist.
+  std::size_t lease_count() const noexcept { return leases_.size(); }
+  // Returns how often a connection for lock commands has broken. Each break notifies the leases.
+  std::uint64_t breaks() const noexcept { return breaks_->count; }
 
  private:
+  struct Breaks final : BreakListener {
+    explicit Breaks(ClientContext& owner) : context(owner) {}
+    void on_break() override;
+
+    ClientContext& context;
+    std::uint64_t count = 0;
+  };
+
   SentinelPolicy sentinel_policy();
 
   Env& env_;
@@ -134,7 +149,8 @@ class ClientContext {
   Connector connector_{env_, endpoints_, sentinel_policy()};
   std::vector<std::shared_ptr<Link>> shared_links_{endpoints_.size()};
   std::map<std::size_t, std::shared_ptr<Subscriber>> subscribers_;  // By node or cluster server.
-  LinkPool pool_{connector_, static_cast<std::size_t>(deployment_.max_extra_connections)};
+  const std::shared_ptr<Breaks> breaks_ = std::make_shared<Breaks>(*this);
+  LinkPool pool_{connector_, static_cast<std::size_t>(deployment_.max_extra_connections), breaks_};
   Servers servers_{endpoints_.size()};
   std::map<std::size_t, MasterFacts> facts_;
   Signal identify_done_{env_};
@@ -143,9 +159,9 @@ class ClientContext {
   std::string waiter_id_;  // Drawn when the client first waits.
   WaitQueues wait_queues_;
   RenewalQueue early_renewals_;
+  RenewalQueue renewals_with_wait_{pool_.limit_for_held()};
   std::set<std::string> warnings_;
   std::vector<LeaseEntry*> leases_;
-  Duration longest_lease_{};
   std::uint64_t acquisitions_ = 0;
   std::optional<Instant> closed_at_;
   bool cancels_acquires_ = false;

@@ -7,58 +7,71 @@
 #include "lockcore/src/lock/resolved_options.h"
 #include "lockcore/src/redis/cluster_connection.h"
 #include "lockcore/src/redis/info_text.h"
+#include "lockcore/src/redis/server_connection.h"
 
 namespace holdfast {
 
 namespace {
-
-// Returns true if the command is denied by an ACL, renamed, or unsupported by a proxy such as
-// Envoy.
-bool is_denied(const CallResult& result) {
-  const std::string& text = result.reply.text;
-  return result.reply.is_error() && (text.starts_with("NOPERM") || text.starts_with("ERR") ||
-                                     text.starts_with("unsupported command"));
-}
 
 bool is_text(const CallResult& result) {
   return result.answered() &&
          (result.reply.type == Reply::Type::bulk || result.reply.type == Reply::Type::verbatim);
 }
 
-std::vector<Command> info_queries() {
-  std::vector<Command> queries;
-  queries.reserve(3);
-  for (const char* section : {"server", "replication", "memory"}) {
-    queries.emplace_back().add("INFO").add(section);
+std::vector<Command> fact_queries() { return info_queries({"server", "replication", "memory"}); }
+
+// Returns true if the server has replied, even with a denial.
+bool is_final(const CallResult& result) { return is_text(result) || is_denied(result); }
+
+InfoSections sections_of(const std::vector<CallResult>& replies) {
+  const auto text = [&](std::size_t index) {
+    return is_text(replies[index]) ? std::string_view(replies[index].reply.text) : "";
+  };
+  return {text(0), text(1), text(2)};
+}
+
+// Warns of the safeguards that are on, and that need a field which `info` lacks.
+void warn_of_hidden_fields(ClientContext& context, const std::string& name,
+                           const InfoSections& info) {
+  const DeploymentOptions& on = context.deployment();
+  const std::size_t nodes = context.endpoints().size();
+  std::string list;
+  const auto add = [&](const char* option, std::string_view section, const char* field) {
+    if (info_field(section, field)) return;
+    list.append(list.empty() ? "" : ", ").append(option).append(" (no ").append(field).append(")");
+  };
+  if (on.wait_for_replica && nodes == 1 && !info_field(info.replication, "slave0")) {
+    add("wait_for_replica", info.replication, "connected_slaves");
   }
-  return queries;
+  if (waits_after_restart(on, nodes)) add("wait_after_restart", info.server, "uptime_in_seconds");
+  if (on.require_noeviction) add("require_noeviction", info.memory, "maxmemory_policy");
+  if (list.empty()) return;
+  context.warn(name + " hides fields of INFO, so these safeguards cannot work: " + list +
+               "; to accept that, set them to false");
 }
 
-// Returns true if the server has replied to all of info_queries(), even with an error.
-bool is_complete(const std::vector<CallResult>& replies) {
-  return replies.back().answered() || is_denied(replies.back());
-}
-
-// Stores the replies to info_queries() of the server `master`.
-void record_facts(ClientContext& context, std::size_t master, const ServerInfo& server,
+// Stores the replies to fact_queries() of the server `master`, and warns of what they show or hide.
+void record_facts(ClientContext& context, std::size_t master,
                   const std::vector<CallResult>& replies, Instant sent) {
-  const InfoSections sections{replies[1].reply.text, replies[2].reply.text};
-  context.facts(master).update(server, sections, sent, context.env().now());
-}
-
-void warn_of_denied_info(ClientContext& context, std::size_t node) {
+  const std::string& name = context.master_name(master);
+  const InfoSections info = sections_of(replies);
+  context.facts(master).update(info, sent, context.env().now());
+  context.warn(eviction_warning(name, info.memory));
   if (!context.has_safeguards()) return;
-  context.warn(context.endpoints()[node].name +
-               " denies INFO, so the client cannot see its replicas, restarts or eviction policy; "
-               "allow INFO, or set probe_servers = false");
+  if (!std::ranges::all_of(replies, is_denied)) return warn_of_hidden_fields(context, name, info);
+  context.warn(name + " denies INFO with \"" + shorten_error(replies[0].reply.text) +
+               "\", so the client cannot see its replicas, restarts or eviction policy; allow "
+               "INFO, or set probe_servers = false");
 }
 
-void warn_if_sentinel(ClientContext& context, std::size_t node, std::string_view server_section) {
+// Returns true, and warns, if the server is a Sentinel.
+bool warn_if_sentinel(ClientContext& context, std::size_t node, std::string_view server_section) {
   const auto mode = info_field(server_section, "redis_mode");
-  if ((mode ? mode : info_field(server_section, "server_mode")) != "sentinel") return;
+  if ((mode ? mode : info_field(server_section, "server_mode")) != "sentinel") return false;
   const std::string& name = context.endpoints()[node].name;
   context.warn(name + " is a Sentinel, which stores no keys; list it as sentinel://" + name +
                "/MASTER_NAME");
+  return true;
 }
 
 // Queries the server. Fails if the connection's generation is no longer `generation` afterwards.
@@ -87,28 +100,30 @@ Task<bool> query_identity(const std::shared_ptr<ClientContext>& context, std::si
     if (!role.answered() && !is_denied(role)) co_return false;
   }
 
-  std::vector<Command> queries = info_queries();
+  std::vector<Command> queries = fact_queries();
   LateReply ignore_late;
   const auto replies =
       co_await Pipeline(client, std::move(queries), deadline, std::move(ignore_late));
   // After a reconnect, the replies may describe a different server.
   if (client.generation() != generation) co_return false;
-  if (is_denied(replies[0]) || is_denied(replies[1])) warn_of_denied_info(*context, node);
-  if (is_denied(replies[0])) co_return give_up(replies[0].reply.text);
-  if (is_denied(replies[1])) co_return give_up(replies[1].reply.text);
-  if (!is_text(replies[0]) || !is_text(replies[1])) co_return false;
-  if (context->has_safeguards() && !is_complete(replies)) co_return false;
-  context->warn(eviction_warning(context->endpoints()[node].name, replies[2].reply.text));
-  warn_if_sentinel(*context, node, replies[0].reply.text);
-  auto info = parse_server_info(replies[0].reply.text, replies[1].reply.text);
+  if (!is_final(replies[0]) || !is_final(replies[1])) co_return false;
+  if (context->has_safeguards() && !is_final(replies[2])) co_return false;
+
+  const InfoSections sections = sections_of(replies);
+  const bool is_sentinel = warn_if_sentinel(*context, node, sections.server);
+  if (!is_sentinel && !context->is_cluster()) record_facts(*context, node, replies, sent);
+  if (std::ranges::none_of(replies, is_text)) co_return give_up(replies[0].reply.text);
+  auto info = parse_server_info(sections.server, sections.replication);
   link.identified = generation;
   link.identified_at = sent;
   if (!info) {
-    context->servers().mark_unidentified(node, "INFO lacks run_id, uptime_in_seconds or role");
+    const auto denial = std::ranges::find_if(replies, is_denied);
+    context->servers().mark_unidentified(
+        node, denial != replies.end() ? denial->reply.text
+                                      : "INFO lacks run_id, uptime_in_seconds or role");
     co_return true;
   }
   if (info->cluster && context->slots() != nullptr) context->slots()->refresh();
-  if (!context->is_cluster()) record_facts(*context, node, *info, replies, sent);
   if (context->servers().update(node, std::move(*info), context->env().now())) {
     context->notify_leases();
   }
@@ -117,25 +132,15 @@ Task<bool> query_identity(const std::shared_ptr<ClientContext>& context, std::si
 }
 
 // Implements inspect_master() once it has to ask.
-Task<bool> query_facts(ClientContext& context, std::size_t node, std::size_t master, Link& link,
-                       Instant deadline) {
-  ClusterConnection* const cluster = link.client->as_cluster();
-  const std::shared_ptr<RedisClient> client =
-      cluster != nullptr ? cluster->select(static_cast<SlotMap::Server>(master)) : link.client;
+Task<bool> query_facts(ClientContext& context, std::size_t master, Link& link, Instant deadline) {
+  const std::shared_ptr<RedisClient> client = connection_to_master(link, master);
   const Instant sent = context.env().now();
-  std::vector<Command> queries = info_queries();
+  std::vector<Command> queries = fact_queries();
   LateReply ignore_late;
   const auto replies = co_await Pipeline(*client, std::move(queries), deadline,
                                          std::move(ignore_late), DuringDiscovery::send);
-  if (!is_complete(replies)) co_return false;
-
-  if (is_denied(replies[0])) warn_of_denied_info(context, node);
-  const auto info = parse_server_info(replies[0].reply.text, replies[1].reply.text);
-  if (info) record_facts(context, master, *info, replies, sent);
-  if (context.is_cluster()) {
-    const Endpoint& server = context.slots()->endpoint(static_cast<SlotMap::Server>(master));
-    context.warn(eviction_warning(server.name, replies[2].reply.text));
-  }
+  if (!std::ranges::all_of(replies, is_final)) co_return false;
+  record_facts(context, master, replies, sent);
   co_return true;
 }
 
@@ -147,6 +152,25 @@ Task<void> identify_only_node(std::shared_ptr<ClientContext> context) {
 }
 
 }  // namespace
+
+bool is_denied(const CallResult& result) {
+  const std::string& text = result.reply.text;
+  return result.reply.is_error() && !is_rejection(result.reply) &&
+         (text.starts_with("NOPERM") || text.starts_with("ERR") ||
+          text.starts_with("unsupported command"));
+}
+
+std::vector<Command> info_queries(std::initializer_list<std::string_view> sections) {
+  std::vector<Command> queries;
+  queries.reserve(sections.size());
+  for (const std::string_view section : sections) queries.push_back({"INFO", section});
+  return queries;
+}
+
+std::shared_ptr<RedisClient> connection_to_master(const Link& link, std::size_t master) {
+  ClusterConnection* const cluster = link.client->as_cluster();
+  return cluster != nullptr ? cluster->select(static_cast<SlotMap::Server>(master)) : link.client;
+}
 
 Task<bool> identify(std::shared_ptr<ClientContext> context, std::size_t node,
                     std::shared_ptr<Link> link, Instant deadline) {
@@ -182,7 +206,7 @@ Task<bool> inspect_master(ClientContext& context, std::size_t node, std::string_
   if (last.generation == next.generation && last.at >= oldest) co_return true;
 
   last.is_running = true;
-  const bool is_read = co_await query_facts(context, node, master, link, deadline);
+  const bool is_read = co_await query_facts(context, master, link, deadline);
   if (is_read) last = next;
   last.is_running = false;
   context.identify_done().notify();

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstddef>
+#include <initializer_list>
 #include <memory>
 #include <string_view>
+#include <vector>
 
 #include <holdfast/task.h>
 #include <holdfast/time.h>
@@ -12,6 +14,14 @@
 #include "lockcore/src/redis/link.h"
 
 namespace holdfast {
+
+// Returns true if the command is denied by an ACL, renamed, or unsupported by a proxy such as
+// Envoy.
+bool is_denied(const CallResult& result);
+// Returns one INFO for each section, because Redis 6.2 takes no more.
+std::vector<Command> info_queries(std::initializer_list<std::string_view> sections);
+// Returns the connection of `link` to the server that ClientContext::master_of() has returned.
+std::shared_ptr<RedisClient> connection_to_master(const Link& link, std::size_t master);
 
 // Updates context->servers() for `node`, unless that was done on `link` within the last second.
 // Concurrent callers share one request. Returns false on a timeout or transient error. A server

@@ -18,30 +18,31 @@ LeaseConnections::~LeaseConnections() {
 }
 
 void LeaseConnections::borrow(const LeaseConnections& leader) {
-  if (!uses_wait_ || std::exchange(borrowed_, true)) return;
-  HOLDFAST_CHECK(size() == 1 && leader.borrowed_);
-  if (&leader == this && !context_.pool().has_spare()) context_.warn_of_full_pool();
-  nodes_[0].link = &leader == this ? context_.pool().take() : leader.link(0);
-  ++link(0)->users;
+  if (!uses_wait_ || borrowed_) return;
+  HOLDFAST_CHECK(size() == 1 && (&leader == this || leader.borrowed_));
+  LinkPool& pool = context_.pool();
+  if (&leader == this && !pool.has_spare()) context_.warn_of_full_pool();
+  switch_to(&leader == this ? pool.take() : leader.link(0), /*is_borrowed=*/true);
 }
 
+void LeaseConnections::borrow() {
+  if (!uses_wait_ || borrowed_) return;
+  switch_to(context_.pool().take_for_held(), /*is_borrowed=*/true);
+}
+
+// The pool closes a connection that still owes a reply, so no release may be running on it.
 void LeaseConnections::use_shared() {
-  HOLDFAST_CHECK(!is_releasing());
-  if (!std::exchange(borrowed_, false)) return;
-  give_back(std::exchange(nodes_[0].link, context_.shared_link(0)));
+  if (borrowed_ && !is_releasing()) switch_to(context_.shared_link(0), /*is_borrowed=*/false);
 }
 
-void LeaseConnections::make_exclusive() {
-  if (uses_wait_ && !borrowed_) {  // The lease began before its master had a replica.
-    borrow(*this);
-    nodes_[0].generation = std::max<std::uint64_t>(generation(0), 1);
-  }
-  if (previous_ && generation(0) != 0) give_back(std::exchange(previous_, nullptr));
-  if (!borrowed_ || previous_ || link(0)->users == 1 || !context_.pool().has_spare()) return;
-  previous_ = std::exchange(nodes_[0].link, context_.pool().take());
-  ++link(0)->users;
+void LeaseConnections::switch_to(std::shared_ptr<Link> link, bool is_borrowed) {
+  if (is_borrowed) ++link->users;
+  std::shared_ptr<Link> previous = std::exchange(nodes_[0].link, std::move(link));
   // The first connect of the new link is not a reconnect.
   nodes_[0].generation = std::max<std::uint64_t>(generation(0), 1);
+  if (std::exchange(borrowed_, is_borrowed) && --previous->users == 0) {
+    context_.pool().put(std::move(previous), context_.lease_count());
+  }
 }
 
 bool LeaseConnections::consume_reconnect(std::size_t node) noexcept {
@@ -51,20 +52,13 @@ bool LeaseConnections::consume_reconnect(std::size_t node) noexcept {
 
 void LeaseConnections::retire() {
   retired_ = true;
-  if (running_releases_ > 0 || !std::exchange(borrowed_, false)) return;
-  give_back(link(0));
-  if (previous_) give_back(std::exchange(previous_, nullptr));
-}
-
-// The pool closes a connection that still owes a reply, so no release may be running on it.
-void LeaseConnections::give_back(const std::shared_ptr<Link>& borrowed) {
-  if (--borrowed->users == 0) context_.pool().put(borrowed);
+  use_shared();
 }
 
 void LeaseConnections::end_release() {
   HOLDFAST_CHECK(running_releases_ > 0);
   --running_releases_;
-  if (retired_) retire();
+  if (retired_) use_shared();
 }
 
 }  // namespace holdfast

@@ -1,11 +1,11 @@
-// The connections that carry one lease's commands. A lease keeps to one connection per node, so
-// that its release executes after its acquire and its renewals.
+// The connections that carry one lease's commands. A lease keeps to one connection per node while a
+// reply is outstanding, so that its release executes after its acquire and its renewals.
 //
 // Most leases use the client's shared connections. A lease that uses WAIT (always on a single node)
-// borrows one from the pool for an attempt, because WAIT blocks every command behind it. It keeps
-// that connection unless the attempt has found the lock taken, and so has written nothing.
+// borrows one from the pool for each write, because WAIT blocks every command behind it.
 #pragma once
 
+#include <cstddef>
 #include <memory>
 
 #include "lockcore/src/lock/client_context.h"
@@ -20,24 +20,20 @@ class LeaseConnections {
   LeaseConnections(const LeaseConnections&) = delete;
   LeaseConnections& operator=(const LeaseConnections&) = delete;
 
-  // Makes borrow() and make_exclusive() take a connection from the pool from now on.
+  // Makes borrow() take a connection from the pool from now on.
   void start_using_wait() noexcept { uses_wait_ = true; }
   bool uses_wait() const noexcept { return uses_wait_; }
   // Prepares an attempt. Leases that are acquired by one script use the connection of the first,
   // `leader`, which must have borrowed one first.
   void borrow(const LeaseConnections& leader);
-  // Returns a borrowed connection between two attempts. No release may be running.
+  // Prepares a renewal or a release. See LinkPool::take_for_held().
+  void borrow();
+  // Returns a borrowed connection, unless a release is running on it. The lease's other commands
+  // must have their replies.
   void use_shared();
 
   std::size_t size() const noexcept { return nodes_.size(); }
   const std::shared_ptr<Link>& link(std::size_t node) const noexcept { return nodes_[node].link; }
-  // Like link(), but returns the previous connection while make_exclusive() is still connecting.
-  const std::shared_ptr<Link>& release_link(std::size_t node) const noexcept {
-    return previous_ && generation(0) == 0 ? previous_ : link(node);
-  }
-  // Moves a lease that uses WAIT to a connection of its own, if it shares one and there is
-  // a spare.
-  void make_exclusive();
 
   void mark_confirmed(std::size_t node) noexcept { nodes_[node].generation = generation(node); }
   // Returns true if `node` has reconnected since mark_confirmed() or the previous call.
@@ -55,11 +51,10 @@ class LeaseConnections {
     std::uint64_t generation = 0;
   };
   std::uint64_t generation(std::size_t node) const { return link(node)->client->generation(); }
-  void give_back(const std::shared_ptr<Link>& borrowed);
+  void switch_to(std::shared_ptr<Link> link, bool is_borrowed);
 
   ClientContext& context_;
   detail::PooledVector<Node> nodes_;
-  std::shared_ptr<Link> previous_;  // Still borrowed.
   int running_releases_ = 0;
   bool uses_wait_;
   bool borrowed_ = false;

@@ -23,6 +23,7 @@ class LeaseHandle final : public Lease {
     lease_->start_hold_limits(bounds, now);
   }
 
+  void hurry_release() noexcept { lease_->hurry_release(); }
   Instant max_hold_until() const noexcept { return lease_->max_hold_until(); }
 
   bool held() override { return lease_->check_valid(); }

@@ -1,5 +1,6 @@
 #include "lockcore/src/lock/lease_state.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <holdfast/detail/assert.h>
@@ -18,9 +19,7 @@ LeaseState::LeaseState(std::shared_ptr<ClientContext> client, std::string lock_k
       tokens_(env()),
       connections_(*context, options.replicas > 0),
       votes_(node_count(), resolved.quorum),
-      changed_(env()) {
-  context->record_lease_length(resolved.longest_lease);
-}
+      changed_(env()) {}
 
 LeaseState::~LeaseState() {
   if (phase_ != Phase::acquiring) context->remove_lease(entry_);
@@ -43,6 +42,7 @@ void LeaseState::emit_if_validity_moved(Instant before, std::size_t node, Instan
 
 void LeaseState::begin_attempt(Instant now) {
   votes_.clear();
+  breaks_ = context->breaks();
   emit(token_event(LockEvent::Kind::attempt_sent, now));
 }
 
@@ -87,9 +87,27 @@ bool LeaseState::confirm(std::size_t node, std::uint64_t round, Instant sent, In
   const Instant until = sent + resolved.ttl - resolved.drift;
   if (votes_.confirm(node, round, until, context->servers().incarnation(node))) {
     connections_.mark_confirmed(node);
-    if (is_active()) valid_until_ = votes_.valid_until();
+    if (is_active()) valid_until_ = std::max(valid_until_, votes_.valid_until());
   }
   return true;
+}
+
+bool LeaseState::grant_reprieve(Instant sent, Instant failover, Instant now) {
+  if (failover <= now || !check_valid(now)) return false;
+  const bool had_one = reprieve().has_value();
+  valid_until_ = std::max(valid_until_, std::min(sent + resolved.ttl, failover) - resolved.drift);
+  return !had_one && reprieve();
+}
+
+std::optional<Instant> LeaseState::reprieve() const noexcept {
+  if (!is_active() || valid_until_ <= votes_.valid_until()) return std::nullopt;
+  return valid_until_;
+}
+
+void LeaseState::end_reprieve(Instant now) {
+  const Instant before = std::exchange(valid_until_, std::max(now, votes_.valid_until()));
+  if (check_valid(now)) emit_if_validity_moved(before, 0, now);
+  changed_.notify();
 }
 
 void LeaseState::deny(std::size_t node, bool foreign, std::uint64_t round, Instant now) {
@@ -112,6 +130,11 @@ bool LeaseState::consume_reconnects() noexcept {
     if (votes_.has_confirmed(node) && connections_.consume_reconnect(node)) reconnected = true;
   }
   return reconnected;
+}
+
+bool LeaseState::consume_breaks() noexcept {
+  const bool watches = context->has_safeguards() || (connections_.uses_wait() && options.watchdog);
+  return std::exchange(breaks_, context->breaks()) != context->breaks() && watches;
 }
 
 bool LeaseState::server_changed() const noexcept {

@@ -97,10 +97,20 @@ class LeaseState {
   // Records that `node` set or extended the key with a command submitted at `sent`. Returns false
   // if the lease has already ended.
   bool confirm(std::size_t node, std::uint64_t round, Instant sent, Instant now);
+  // Keeps the lease valid for a renewal that was sent at `sent` and that no replica has confirmed,
+  // but not beyond `failover`. Returns true if the lease did not rest on a reprieve before.
+  bool grant_reprieve(Instant sent, Instant failover, Instant now);
+  // Returns the end of the reprieve if the lease rests on one.
+  std::optional<Instant> reprieve() const noexcept;
+  // Falls back to the last confirmed write. This can end the lease.
+  void end_reprieve(Instant now);
   // Records that `node` does not hold the token. Ends the lease if that breaks the quorum.
   void deny(std::size_t node, bool foreign, std::uint64_t round, Instant now);
   // Returns true once after a node that confirmed the key has reconnected.
   bool consume_reconnects() noexcept;
+  // Returns true once after a connection of the client has broken. Without safeguards, that counts
+  // only for a renewed lease that uses WAIT, which has no connection of its own to watch.
+  bool consume_breaks() noexcept;
   // Returns true if a server that confirmed the key has since been restarted or replaced.
   bool server_changed() const noexcept;
   // Revokes the votes of restarted servers, unless nodes are durable. This can end the lease.
@@ -135,6 +145,9 @@ class LeaseState {
   // Implements Lease::hand_over().
   std::optional<std::string> hand_over();
 
+  // Lets the release skip the replicas, unless a failover is in progress.
+  void hurry_release() noexcept { is_release_hurried_ = true; }
+  bool is_release_hurried() const noexcept { return is_release_hurried_; }
   void begin_release();
   // Stores a node's error. It replaces the `text` of finish_release() if the outcome is unknown.
   void set_release_error(std::string error) { release_error_ = std::move(error); }
@@ -160,6 +173,7 @@ class LeaseState {
   Instant next_renewal_{};
   Instant min_hold_until_{};
   Instant max_hold_until_ = Instant::max();
+  std::uint64_t breaks_ = 0;  // ClientContext::breaks() when the lease last looked.
   std::int64_t fencing_token_ = 0;
   std::string previous_token_;
   std::string receipt_;
@@ -172,6 +186,7 @@ class LeaseState {
   bool notifies_loss_ = false;
   bool abandoned_ = false;
   bool release_called_ = false;
+  bool is_release_hurried_ = false;
 };
 
 using LeaseStates = detail::PooledVector<std::shared_ptr<LeaseState>>;

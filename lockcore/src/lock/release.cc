@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lockcore/src/async/quorum.h"
+#include "lockcore/src/lock/identify.h"
 #include "lockcore/src/lock/safeguards.h"
 #include "lockcore/src/redis/scripts.h"
 
@@ -55,7 +56,7 @@ class ReleaseRequest final : public LateListener {
       : link(std::move(on)), call(link->begin_call()) {}
   void on_late(std::uint32_t /*tag*/, const CallResult& result) override {
     link->end_call(call);
-    late_status = result.status;
+    if (!late_status) late_status = result.status;  // The reply to a WAIT may follow.
   }
 
   const std::shared_ptr<Link> link;
@@ -66,14 +67,13 @@ class ReleaseRequest final : public LateListener {
 // Sends one release request. Uses EVALSHA only for an awaited release whose script has already run
 // on this connection. A release may execute long after its timeout, when it is too late to recover
 // from NOSCRIPT.
-Task<CallResult> send_release(std::shared_ptr<LeaseState> lease,
-                              std::shared_ptr<ReleaseRequest> request, ScriptCall call,
-                              Instant until, Awaited awaited) {
+Task<WriteResult> send_release(std::shared_ptr<LeaseState> lease,
+                               std::shared_ptr<ReleaseRequest> request, ScriptCall call,
+                               Replication wait, Instant until, Awaited awaited) {
   const std::shared_ptr<Link>& link = request->link;
   RedisClient& client = *link->client;
   const bool publishes = call.script == &kPublishingReleaseScript;
   std::uint64_t& seen = publishes ? link->publishing_release_seen : link->release_seen;
-  const Replication no_wait;
   WriteResult written;
   LateReply late;
   late.listener = request;
@@ -81,16 +81,16 @@ Task<CallResult> send_release(std::shared_ptr<LeaseState> lease,
   const bool cached =
       link->has_run(seen) && !lease->context->is_cluster() && !client.is_disconnected();
   if (awaited == Awaited::yes && cached) {
-    written = co_await eval(client, call, no_wait, until, std::move(late), kAlwaysResend,
+    written = co_await eval(client, call, wait, until, std::move(late), kAlwaysResend,
                             DuringDiscovery::send_in_order);
   } else {
     Command by_source = as_eval(call);
-    written = co_await write(client, std::move(by_source), no_wait, until, std::move(late),
+    written = co_await write(client, std::move(by_source), wait, until, std::move(late),
                              DuringDiscovery::send_in_order);
   }
   if (written.complete) link->end_call(request->call);
   if (written.result.answered()) seen = client.generation();
-  co_return std::move(written.result);
+  co_return written;
 }
 
 // Waits until a request that has timed out gets its reply or loses its connection, but not beyond
@@ -130,26 +130,16 @@ void begin_backoff(const LeaseState& lease) {
   lease.context->fairness().begin(lease.key, lease.env().now(), delay);
 }
 
-Task<void> delete_in_background(std::shared_ptr<LeaseState> lease, std::size_t node,
-                                std::string token, Instant until, Duration delay = {});
+struct DeletionResult {
+  Deletion deletion = Deletion::unknown;
+  bool is_answered = false;
+  WriteResult written = {};  // Of the last request.
+};
 
-// Repeats a release that a planned failover may keep from the next master, until that has ended.
-// The promoted replica would otherwise keep the key for its whole TTL.
-void repeat_for_next_master(const std::shared_ptr<LeaseState>& lease, std::string token,
-                            Instant start, Instant until) {
-  // A planned failover takes one to two seconds, and so adds only a few requests.
-  constexpr Duration kPause = std::chrono::milliseconds(250);
-  until = end_of_retries(*lease, start, until);
-  if (lease->env().now() + kPause >= until) return;
-  lease->connections().begin_release();
-  lease->env().spawn(delete_in_background(lease, 0, std::move(token), until, kPause),
-                     ThreadRole::watchdog);
-}
-
-// Runs compare-and-delete on one node, and retries after errors until `until`. The caller must have
-// called LeaseConnections::begin_release().
-Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t node,
-                              std::string token, Instant until, Awaited awaited) {
+// Runs compare-and-delete on one node, and retries after errors until `until`.
+Task<DeletionResult> send_deletion(std::shared_ptr<LeaseState> lease, std::size_t node,
+                                   std::string_view token, Replication wait, Instant until,
+                                   Awaited awaited) {
   Env& env = lease->env();
   const ScriptCall without_queue = {&kReleaseScript, {lease->key}, {token}};
   ScriptCall call = without_queue;
@@ -158,27 +148,24 @@ Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t nod
     call = {&kPublishingReleaseScript, {lease->key, lease->queue}, {token}};
   }
 
-  const Safeguards safeguards(*lease, /*is_renewal=*/false);
-  const bool began_in_failover = safeguards.may_miss_next_master();
-  const Instant start = env.now(), limit = until;
+  const Instant start = env.now();
   const Duration timeout = lease->resolved.request_timeout;
   // Allow one full request even if the process was paused after `until` was computed.
   until = std::max(until, start + timeout);
-  Deletion deletion = Deletion::unknown;
-  bool answered = false;
+  DeletionResult last;
   bool first_request = true;
-  std::shared_ptr<Link> link;
+  const std::shared_ptr<Link> link = lease->link(node);
   for (;;) {
-    link = lease->connections().release_link(node);
     const auto request = detail::make_pooled<ReleaseRequest>(link);
     // The connection is suspected of a stall halfway to this deadline.
     const Instant deadline = std::min(until, env.now() + 2 * timeout);
-    CallResult result = co_await send_release(lease, request, call, deadline, awaited);
-    deletion = parse_deletion(result, first_request);
-    answered = result.answered();
+    last.written = co_await send_release(lease, request, call, wait, deadline, awaited);
+    const CallResult& result = last.written.result;
+    last.deletion = parse_deletion(result, first_request);
+    last.is_answered = result.answered();
     if (result.reply.is_integer(kWaiterWoken)) begin_backoff(*lease);
     if (result.reply.is_integer(kWakeUpRefused)) lease->context->warn_of_refused_wake_ups(node);
-    if (answered) break;
+    if (last.is_answered) break;
     if (call.script != without_queue.script && are_keys_refused(result)) {
       if (is_access_denied(result.reply.text)) lease->context->warn_of_denied_queue(node);
       call = without_queue;
@@ -194,8 +181,8 @@ Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t nod
     }
     if (result.status == ExecutionStatus::maybe_executed && env.now() >= deadline) {
       co_await await_late_reply(lease, request, start, until);
-      answered = request->late_status == ExecutionStatus::answered;
-      if (answered) break;
+      last.is_answered = request->late_status == ExecutionStatus::answered;
+      if (last.is_answered) break;
     }
     const Instant again = env.now() + pause_before_retry(timeout, env.now() - start);
     if (again >= end_of_retries(*lease, start, until)) break;
@@ -203,21 +190,80 @@ Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t nod
     co_await Sleep(env, again, polling);
   }
 
-  if (!answered && lease->connections().uses_wait()) {
-    co_await drain_connection(lease, std::move(link), start);
+  if (!last.is_answered && lease->connections().uses_wait()) {
+    co_await drain_connection(lease, link, start);
   }
-  if (answered && (began_in_failover || safeguards.may_miss_next_master())) {
-    repeat_for_next_master(lease, token, start, limit);
+  co_return last;
+}
+
+// Returns true if a deletion that the master has answered is safe from a failover. Otherwise stores
+// the reason in the lease.
+Task<bool> confirm_deletion(std::shared_ptr<LeaseState> lease, const WriteResult& written,
+                            Replication sent) {
+  const Instant deadline = lease->env().now() + lease->resolved.request_timeout;
+  const Safeguards safeguards(*lease, Safeguards::Write::release);
+  NodeReply answer;
+  answer.kind = ReplyKind::yes;
+  safeguards.count_replicas(answer, written, sent);
+  if (safeguards.applies_to(answer)) {
+    answer = co_await safeguards.judge(0, std::move(answer), deadline, kAlwaysResend);
+  }
+  if (answer.kind == ReplyKind::yes) co_return true;
+  lease->set_release_error(
+      lease->context->endpoints()[0].name +
+      ": the key is deleted, but a failover could bring it back: " + answer.text);
+  co_return false;
+}
+
+// Deletes the key on one node. Repeats that while a failover may keep it from the next master,
+// which would otherwise keep the key for its whole TTL. The caller must have called
+// LeaseConnections::begin_release().
+Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t node,
+                              std::string token, Instant until, Awaited awaited) {
+  // A planned failover takes one to two seconds, and so adds only a few requests.
+  constexpr Duration kPause = std::chrono::milliseconds(100);
+  Env& env = lease->env();
+  const Instant start = env.now();
+  const Safeguards safeguards(*lease, Safeguards::Write::release);
+  const bool is_guarded = lease->context->has_safeguards() && lease->node_count() == 1;
+  const auto sentinels = lease->context->sentinels(node);
+  std::optional<Deletion> first;
+  bool is_final = !is_guarded, has_met_failover = false;
+  for (;;) {
+    const bool began_in_failover = safeguards.may_miss_next_master();
+    const bool confirms = is_guarded && awaited == Awaited::yes &&
+                          (!lease->is_release_hurried() || began_in_failover);
+    const Instant deadline = env.now() + lease->resolved.request_timeout;
+    if (first || (confirms && sentinels && !lease->link(0)->is_identified())) {
+      // The replicas of a former master say nothing about the WAIT that this one needs.
+      const std::shared_ptr<Link> link = lease->link(0);
+      link->client->rediscover_master();
+      co_await inspect_master(*lease->context, 0, lease->key, *link, /*is_urgent=*/true, deadline);
+    }
+
+    const std::uint64_t master = sentinels ? sentinels->moves() : 0;
+    const Replication wait = confirms ? safeguards.replication() : Replication();
+    const DeletionResult result = co_await send_deletion(lease, node, token, wait, until, awaited);
+    first = first.value_or(result.deletion);
+    if (!result.is_answered || !is_guarded) break;
+
+    if (confirms) {
+      is_final = co_await confirm_deletion(lease, result.written, wait);
+    }
+    const bool is_in_failover = began_in_failover || safeguards.may_miss_next_master() ||
+                                (sentinels && sentinels->moves() != master);
+    if (!confirms) is_final = !is_in_failover;
+    const Instant again = env.now() + std::max(kPause, (env.now() - start) / 16);
+    has_met_failover |= is_in_failover;
+    if (is_final || !has_met_failover || again >= end_of_retries(*lease, start, until)) break;
+    co_await Sleep(env, again);
   }
   lease->connections().end_release();
-  co_return deletion;
+  co_return first == Deletion::deleted && !is_final ? Deletion::unknown : *first;
 }
 
 Task<void> delete_in_background(std::shared_ptr<LeaseState> lease, std::size_t node,
-                                std::string token, Instant until, Duration delay) {
-  if (delay > Duration::zero()) {
-    co_await Sleep(lease->env(), lease->env().now() + delay);
-  }
+                                std::string token, Instant until) {
   co_await delete_on_node(std::move(lease), node, std::move(token), until, Awaited::no);
 }
 
@@ -248,7 +294,7 @@ Task<void> write_receipt(std::shared_ptr<LeaseState> lease, std::size_t node, Co
                          std::shared_ptr<std::size_t> unsent) {
   // The release wakes up only after this task has run to its first suspension.
   if (--*unsent == 0) lease->changed().notify();
-  const std::shared_ptr<Link> link = lease->connections().release_link(node);
+  const std::shared_ptr<Link> link = lease->link(node);
   const Instant deadline = lease->env().now() + lease->resolved.request_timeout;
   const Replication no_wait;
   const LateReply ignore_late;
@@ -380,6 +426,10 @@ Task<ReleaseOutcome> release(std::shared_ptr<LeaseState> lease) {
     co_await Sleep(env, lease->min_hold_until());
   }
 
+  if (Safeguards(*lease, Safeguards::Write::release).replication().replicas > 0) {
+    lease->connections().start_using_wait();
+  }
+  lease->connections().borrow();
   if (was_valid && lease->is_done()) {
     co_await send_receipts(lease);
   }

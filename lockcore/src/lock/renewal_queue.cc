@@ -23,7 +23,7 @@ void RenewalQueue::admit() {
     next.admitted_ = true;
     next.changed_.notify();
   }
-  if (is_idle()) window_ = kInitialWindow;
+  if (is_idle()) window_ = initial_window_;
 }
 
 }  // namespace holdfast

@@ -4,6 +4,8 @@
 // The leases that end first go first. As in TCP's slow start, a window limits the renewals in
 // flight, and each prompt reply widens it by one. The rate thus doubles with every round trip until
 // the connection, the server or the client is saturated.
+//
+// A second queue, whose window never widens, limits the renewals that need a connection for WAIT.
 #pragma once
 
 #include <cstddef>
@@ -36,19 +38,19 @@ class RenewalQueue {
     bool admitted_ = false;
   };
 
+  // The default `window` is what Redis executes in about a millisecond.
+  explicit RenewalQueue(std::size_t window = 64) noexcept : initial_window_(window) {}
+
   bool is_idle() const noexcept { return in_flight_ == 0; }
   void widen() noexcept { ++window_; }
 
  private:
-  // The number of renewals that are admitted at once, in arrival order. Redis executes this many in
-  // about a millisecond.
-  static constexpr std::size_t kInitialWindow = 64;
-
   void admit();
 
   std::multimap<Instant, Ticket*> waiting_;  // By the end of the lease.
   std::size_t in_flight_ = 0;
-  std::size_t window_ = kInitialWindow;
+  const std::size_t initial_window_;  // This many renewals are admitted at once, in arrival order.
+  std::size_t window_ = initial_window_;
 };
 
 }  // namespace holdfast

@@ -74,7 +74,9 @@ AcquireOutcome classify_failure(const Tally<NodeReply>& tally) {
   const auto count = [&](ReplyKind kind) {
     return tally.count_if([kind](const NodeReply& reply) { return reply.kind == kind; });
   };
-  if (count(ReplyKind::unacknowledged) > tally.spare()) return AcquireOutcome::no_replica_ack;
+  if (count(ReplyKind::unacknowledged) + count(ReplyKind::unconfirmable) > tally.spare()) {
+    return AcquireOutcome::no_replica_ack;
+  }
   const std::size_t foreign = count(ReplyKind::foreign);
   if (foreign > tally.spare()) return AcquireOutcome::taken;
   if (foreign + tally.count_if(is_refusal) > tally.spare()) return AcquireOutcome::refused;

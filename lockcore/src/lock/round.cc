@@ -21,6 +21,19 @@ Task<void> report_expiry(std::shared_ptr<LeaseState> lease) {
   lease->check_valid();
 }
 
+// Ends a reprieve as soon as a failover begins earlier than the Sentinels' timers allow, as it does
+// after SENTINEL FAILOVER. The watchdog may be waiting for a reply.
+Task<void> watch_reprieve(std::shared_ptr<LeaseState> lease) {
+  const std::shared_ptr<Sentinels> sentinels = lease->context->sentinels(0);
+  while (lease->check_valid() && lease->reprieve()) {
+    if (sentinels->earliest_failover() < lease->valid_until()) {
+      lease->end_reprieve(lease->env().now());
+    } else {
+      co_await Wait(lease->changed(), lease->valid_until());
+    }
+  }
+}
+
 Task<void> identify_in_background(std::shared_ptr<ClientContext> context, std::size_t node,
                                   std::shared_ptr<Link> link, Instant deadline) {
   co_await identify(std::move(context), node, std::move(link), deadline);
@@ -72,7 +85,8 @@ Round::Round(std::shared_ptr<LeaseState> lease, Kind kind, Instant sent)
       kind_(kind),
       plain_set_(kind == Kind::attempt && lease_->token().attempt() == 1 &&
                  lease_->counter_key.empty() && !lease_->is_taken_over()),
-      safeguards_(*lease_, /*is_renewal=*/kind != Kind::attempt),
+      safeguards_(*lease_,
+                  kind == Kind::attempt ? Safeguards::Write::attempt : Safeguards::Write::renewal),
       replication_(safeguards_.replication()),
       sent_(sent),
       token_(lease_->token().text()),
@@ -188,7 +202,8 @@ Task<Vote<NodeReply>> Round::request_vote(std::shared_ptr<Round> round, std::siz
     co_return vote;
   }
   LeaseState& lease = *round->lease_;
-  Link& link = *lease.link(node);
+  const std::shared_ptr<Link> connection = lease.link(node);  // The lease may move to another.
+  Link& link = *connection;
   const Instant sent = lease.env().now();
   const std::uint64_t call_id = link.begin_call();
   const bool renews = round->kind_ == Kind::renewal;
@@ -218,8 +233,11 @@ Task<Vote<NodeReply>> Round::request_vote(std::shared_ptr<Round> round, std::siz
     now = lease.env().now();
   }
   if (round->safeguards_.must_meet_master(vote.value)) {
-    co_await inspect_master(*lease.context, node, lease.key, link, /*is_urgent=*/false,
-                            round->deadline());
+    Task<bool> meeting = lease.context->is_cluster()
+                             ? inspect_master(*lease.context, node, lease.key, link,
+                                              /*is_urgent=*/false, round->deadline())
+                             : identify(lease.context, node, connection, round->deadline());
+    co_await meeting;
     now = lease.env().now();
   }
   round->safeguards_.reveal_outage(vote.value);
@@ -287,7 +305,7 @@ Task<NodeReply> Round::verify_voter(std::shared_ptr<Round> round, std::size_t no
   const bool no = answer.kind == ReplyKind::foreign || answer.kind == ReplyKind::absent;
   // A single instance's rejection is final, so there is no need to identify the server.
   if (!yes && !(no && lease.node_count() > 1)) co_return answer;
-  const std::shared_ptr<Link>& connection = lease.link(node);
+  const std::shared_ptr<Link> connection = lease.link(node);
   const std::uint64_t generation = connection->client->generation();
   const bool identified = co_await identify(lease.context, node, connection, until);
   const IneligibleReason reason =
@@ -339,7 +357,7 @@ IneligibleReason Round::ineligible_reason(std::size_t node) const {
   if (!batch_.empty() && lease_->context->may_be_proxy()) return IneligibleReason::may_be_proxy;
   std::optional<Duration> min_uptime;
   if (kind_ != Kind::renewal && !lease_->resolved.durable_nodes) {
-    min_uptime = lease_->context->longest_lease();
+    min_uptime = lease_->resolved.longest_lease;
   }
   return lease_->context->servers().ineligible_reason(node, min_uptime, lease_->env().now());
 }
@@ -347,8 +365,8 @@ IneligibleReason Round::ineligible_reason(std::size_t node) const {
 std::string Round::describe(std::size_t node, IneligibleReason reason) const {
   ClientContext& client = *lease_->context;
   const std::string& first = client.endpoints()[client.servers().first_seen_at(node)].name;
-  return client.servers().describe(node, reason, client.longest_lease(), lease_->env().now(),
-                                   first);
+  return client.servers().describe(node, reason, lease_->resolved.longest_lease,
+                                   lease_->env().now(), first);
 }
 
 void Round::on_late(std::uint32_t tag, const CallResult& result) {
@@ -362,11 +380,12 @@ void Round::on_late(std::uint32_t tag, const CallResult& result) {
 
 NodeReply Round::parse(WriteResult written) {
   NodeReply answer;
-  answer.acknowledged = written.acknowledged;
   Reply& reply = written.result.reply;
   if (written.result.status != ExecutionStatus::answered) {
     answer.text = std::move(reply.text);
-    if (is_access_denied(answer.text)) {
+    if (answer.text.find("max number of clients") != std::string::npos) {
+      answer.text += "; raise maxclients, or lower max_extra_connections";
+    } else if (is_access_denied(answer.text) && !written.result.is_from_discovery) {
       if (batch_.empty()) answer.text += required_access(*lease_);
       for (const auto& lease : batch_) answer.text += required_access(*lease);
     }
@@ -400,13 +419,7 @@ NodeReply Round::parse(WriteResult written) {
   } else if (number) {
     answer.kind = ReplyKind::absent;
   }
-  if (answer.kind == ReplyKind::yes && !written.wait_error.empty()) {
-    safeguards_.reject_without_wait(answer, written.wait_error);
-  } else if (answer.kind == ReplyKind::yes && written.acknowledged < replication_.replicas) {
-    answer.kind = ReplyKind::unacknowledged;
-    answer.text = std::to_string(written.acknowledged) + " of " +
-                  std::to_string(replication_.replicas) + " replicas confirmed";
-  }
+  safeguards_.count_replicas(answer, written, replication_);
   return answer;
 }
 
@@ -418,6 +431,11 @@ void Round::apply(std::size_t node, const NodeReply& answer, Instant now) {
       if (kind_ == Kind::write_back) return;  // A write-back does not extend the TTL.
       if (!lease_->confirm(node, round_, sent_, now)) release_late_key(lease_, node);
       for (std::size_t i = 1; i < batch_.size(); ++i) batch_[i]->confirm(node, round_, sent_, now);
+      break;
+    case ReplyKind::unacknowledged:
+      if (lease_->grant_reprieve(sent_, answer.reprieve, now)) {
+        lease_->env().spawn(watch_reprieve(lease_), ThreadRole::watchdog);
+      }
       break;
     case ReplyKind::foreign:
     case ReplyKind::absent:

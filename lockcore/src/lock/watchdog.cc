@@ -30,17 +30,61 @@ void emit_renewed(const LeaseState& lease, Instant t2) {
   lease.emit(renewed);
 }
 
+// Asks the nodes whether they still have the key, without renewing it. That can end the lease.
+// Returns false if a node did not reply.
+Task<bool> verify_key(std::shared_ptr<LeaseState> lease) {
+  Env& env = lease->env();
+  const Command query = as_eval({&kHolderScript, {lease->key}});
+  const LateReply ignore_late;
+  const Replication no_wait;
+  bool is_complete = true;
+  for (std::size_t node = 0; node < lease->node_count() && lease->check_valid(); ++node) {
+    if (!lease->votes().has_confirmed(node)) continue;
+    const std::shared_ptr<Link> link = lease->link(node);
+    const Instant deadline = std::min({lease->valid_until(), lease->max_hold_until(),
+                                       env.now() + lease->resolved.request_timeout});
+    const std::uint64_t call_id = link->begin_call();
+    const WriteResult written =
+        co_await write(*link->client, query, no_wait, deadline, ignore_late, DuringDiscovery::send);
+    if (written.complete) link->end_call(call_id);
+
+    const std::vector<Reply>& holder = written.result.reply.elements;
+    if (!written.result.answered()) {
+      is_complete = false;
+    } else if (holder.empty() || holder[0].text != lease->tokens().at(node)) {
+      const Instant before = lease->valid_until();
+      lease->deny(node, !holder.empty(), lease->votes().round(), env.now());
+      lease->emit_if_validity_moved(before, node, env.now());
+    }
+  }
+  co_return is_complete;
+}
+
 // Runs one renewal round and returns true if a quorum confirmed it. Stops waiting when the lease
 // expires, so that the loss is reported on time.
-Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up) {
+Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up, bool is_in_doubt) {
   Env& env = lease->env();
   co_await HitFailpoint(env, Failpoint::before_renew);
+  LeaseConnections& connections = lease->connections();
+  std::optional<RenewalQueue::Ticket> turn;
+  if (Safeguards(*lease, Safeguards::Write::renewal).replication().replicas > 0) {
+    connections.start_using_wait();
+    turn.emplace(lease->context->renewals_with_wait(), lease->valid_until(), lease->changed());
+  }
+  while (turn && !turn->is_admitted() && lease->check_valid() && env.now() < give_up) {
+    const Instant limit = std::min(lease->valid_until(), give_up);
+    co_await Wait(lease->changed(), limit);
+  }
+  if (!lease->check_valid() || (turn && !turn->is_admitted())) co_return false;
+  connections.borrow();
+
+  // A master that has restarted has no replica yet, so WAIT would hold back the news of a loss.
+  if (turn && is_in_doubt) {
+    const bool has_replied = co_await verify_key(lease);
+    if (!has_replied) co_return false;
+  }
   const Instant sent = env.now();
   if (!lease->check_valid(sent)) co_return false;
-  if (Safeguards(*lease, /*is_renewal=*/true).replication().replicas > 0) {
-    lease->connections().start_using_wait();
-  }
-  lease->connections().make_exclusive();
 
   LockEvent event = lease->token_event(LockEvent::Kind::renewal_sent, sent);
   event.renewal = true;
@@ -52,6 +96,7 @@ Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up) {
 
   const Instant t2 = env.now();
   if (!lease->check_valid(t2)) co_return false;  // The lease was lost or released meanwhile.
+  if (tally.reached() || lease->link(0)->is_idle()) connections.use_shared();
   if (!tally.reached()) {
     LockEvent failed = lease->token_event(LockEvent::Kind::renewal_failed, t2);
     failed.renewal = true;
@@ -85,34 +130,18 @@ bool is_cut_off(const LeaseState& lease) {
   return false;
 }
 
-// Asks the nodes whether they still have the key, without renewing it. That can end the lease.
-// Returns false if a node did not reply.
-Task<bool> verify_key(std::shared_ptr<LeaseState> lease) {
-  Env& env = lease->env();
-  const Command query = as_eval({&kHolderScript, {lease->key}});
-  const LateReply ignore_late;
-  const Replication no_wait;
-  bool is_complete = true;
-  for (std::size_t node = 0; node < lease->node_count() && lease->check_valid(); ++node) {
-    if (!lease->votes().has_confirmed(node)) continue;
-    const std::shared_ptr<Link> link = lease->link(node);
-    const Instant deadline = std::min({lease->valid_until(), lease->max_hold_until(),
-                                       env.now() + lease->resolved.request_timeout});
-    const std::uint64_t call_id = link->begin_call();
-    const WriteResult written =
-        co_await write(*link->client, query, no_wait, deadline, ignore_late);
-    if (written.complete) link->end_call(call_id);
-
-    const std::vector<Reply>& holder = written.result.reply.elements;
-    if (!written.result.answered()) {
-      is_complete = false;
-    } else if (holder.empty() || holder[0].text != lease->tokens().at(node)) {
-      const Instant before = lease->valid_until();
-      lease->deny(node, !holder.empty(), lease->votes().round(), env.now());
-      lease->emit_if_validity_moved(before, node, env.now());
-    }
+// Returns the time from the start of a failed renewal or check, at `start`, to the next one.
+Duration renewal_retry_delay(const LeaseState& lease, bool is_in_doubt, Instant start) {
+  const ResolvedOptions& resolved = lease.resolved;
+  Duration pause = resolved.renew_retry;
+  // A request that is always waiting finds a server that returns, or its successor, at once.
+  if (is_in_doubt) pause = std::min(pause, resolved.request_timeout);
+  // The Sentinels' timers may allow only a short reprieve at a time.
+  if (lease.context->has_safeguards() && lease.context->sentinels(0)) {
+    const Duration half = (lease.valid_until() - start) / 2;
+    pause = std::min(pause, std::max(half, resolved.request_timeout / 10));
   }
-  co_return is_complete;
+  return pause;
 }
 
 // Ends the lease when the watchdog's frame is destroyed. It is passed as a parameter so that this
@@ -137,17 +166,21 @@ Task<void> watchdog_loop(WatchdogGuard guard) {
   std::optional<RenewalQueue::Ticket> early;  // Set after a reconnect. It never delays `next`.
   // A lease without renewals has to ask for its key if a host name may have led to another server.
   const bool verifies = !renews && has_host_name(*lease);
+  bool is_in_doubt = false;  // A connection has broken, and no server has confirmed the key since.
   Instant next_check = Instant::max();
   while (lease->check_valid()) {
     const Instant now = env.now();
     const Instant give_up = lease->max_hold_until();
-    if (renews && !early && (lease->consume_reconnects() || lease->server_changed())) {
+    const bool has_broken = !early && lease->consume_breaks();
+    is_in_doubt |= has_broken;
+    if (renews && !early &&
+        (lease->consume_reconnects() || has_broken || lease->server_changed())) {
       // Wake the other leases, so that they notice the reconnect now. The queue can order only the
       // leases that have joined it.
       if (queue.is_idle()) lease->context->notify_leases();
       early.emplace(queue, lease->valid_until(), lease->changed());
     }
-    if (verifies && lease->consume_reconnects()) next_check = now;
+    if ((verifies && lease->consume_reconnects()) || (has_broken && !renews)) next_check = now;
     if (verifies && is_cut_off(*lease)) {
       next_check = std::min(next_check, now + resolved.poll_interval);
     }
@@ -157,16 +190,17 @@ Task<void> watchdog_loop(WatchdogGuard guard) {
     if (now >= give_up) {
       lease->lose(LossReason::max_hold);
     } else if (requested || (renews && now >= next) || (early && early->is_admitted())) {
-      const bool renewed = co_await renew(lease, give_up);
+      const bool renewed = co_await renew(lease, give_up, is_in_doubt);
       lease->revoke_stale_votes(env.now());
       // An early renewal does not move the next regular one. Otherwise all leases would be due
       // together from now on.
       const bool was_early = early && env.now() < next;
       if (!renewed) {
-        next = now + resolved.renew_retry;
+        next = now + renewal_retry_delay(*lease, is_in_doubt, now);
       } else if (!was_early) {
         next = lease->next_renewal();
       }
+      is_in_doubt &= !renewed;
       // Widen the window only after a reply within a quarter of the timeout. A doubled window can
       // double the delay, and at half of the timeout the connection would be suspected of a stall.
       if (early && renewed && env.now() - now < resolved.request_timeout / 4) queue.widen();
@@ -178,11 +212,12 @@ Task<void> watchdog_loop(WatchdogGuard guard) {
       }
     } else if (now >= next_check) {
       const bool is_verified = co_await verify_key(lease);
-      next_check = is_verified ? Instant::max() : now + resolved.renew_retry;
+      next_check =
+          is_verified ? Instant::max() : now + renewal_retry_delay(*lease, is_in_doubt, now);
     } else if (!renews && lease->server_changed()) {
       lease->revoke_stale_votes(now);
     } else {
-      Instant wake = std::min(lease->valid_until(), give_up);
+      Instant wake = std::min({lease->valid_until(), give_up, next_check});
       if (renews) wake = std::min({wake, next, now + resolved.poll_interval});
       if (verifies) wake = std::min(wake, now + resolved.poll_interval);
       co_await Wait(lease->changed(), wake);

@@ -33,6 +33,7 @@ const std::shared_ptr<RedisClient>& ClusterConnection::select(SlotMap::Server se
   std::shared_ptr<RedisClient>& client = clients_[server];
   if (client == nullptr) {
     client = slots_->env().connect(slots_->endpoint(server), role_);
+    for (const auto& listener : break_listeners_) client->watch_breaks(listener);
     if (closed_) client->close();
   }
   return client;
@@ -56,6 +57,13 @@ void ClusterConnection::close() noexcept {
   closed_ = true;
   for (const auto& client : clients_) {
     if (client) client->close();
+  }
+}
+
+void ClusterConnection::watch_breaks(const std::weak_ptr<BreakListener>& listener) {
+  RedisClient::watch_breaks(listener);
+  for (const auto& client : clients_) {
+    if (client) client->watch_breaks(listener);
   }
 }
 

@@ -42,6 +42,7 @@ class ClusterConnection final : public RedisClient {
   void close() noexcept override;
   void rediscover_master() override;
   ClusterConnection* as_cluster() noexcept override { return this; }
+  void watch_breaks(const std::weak_ptr<BreakListener>& listener) override;
   // A Subscriber connects directly to one node.
   void listen(PushListener* /*listener*/) noexcept override { HOLDFAST_UNREACHABLE(); }
   void send_pubsub(Command /*command*/) override { HOLDFAST_UNREACHABLE(); }

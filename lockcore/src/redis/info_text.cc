@@ -6,17 +6,30 @@
 
 namespace holdfast {
 
-std::optional<std::string_view> info_field(std::string_view text, std::string_view name) {
+namespace {
+
+// Finds `name` in a list of pairs, each of which has `equals` in its middle and `end` after it.
+std::optional<std::string_view> find_pair(std::string_view text, std::string_view name, char equals,
+                                          char end) {
   while (!text.empty()) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    std::string_view line = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
-    if (line.ends_with('\r')) line.remove_suffix(1);
-    if (line.size() > name.size() && line.starts_with(name) && line[name.size()] == ':') {
-      return line.substr(name.size() + 1);
+    std::string_view pair = text.substr(0, text.find(end));
+    text.remove_prefix(std::min(pair.size() + 1, text.size()));
+    if (pair.ends_with('\r')) pair.remove_suffix(1);
+    if (pair.size() > name.size() && pair.starts_with(name) && pair[name.size()] == equals) {
+      return pair.substr(name.size() + 1);
     }
   }
   return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<std::string_view> info_field(std::string_view text, std::string_view name) {
+  return find_pair(text, name, ':', '\n');
+}
+
+std::string_view info_part(std::string_view value, std::string_view name) {
+  return find_pair(value, name, '=', ',').value_or("");
 }
 
 std::optional<Duration> info_seconds(std::string_view text, std::string_view name) {

@@ -5,23 +5,27 @@
 
 namespace holdfast {
 
-std::shared_ptr<Link> LinkPool::take() {
+std::shared_ptr<Link> LinkPool::take(std::size_t limit) {
   close_expired(connector_.env().now());
-  if (!has_spare()) return *std::ranges::min_element(taken_, {}, &Link::users);
-  if (idle_.empty()) {
-    return taken_.emplace_back(std::make_shared<Link>(connector_.connect(0, Role::exclusive)));
+  if (!idle_.empty()) {
+    taken_.push_back(std::move(idle_.back().link));
+    idle_.pop_back();
+  } else if (taken_.size() < limit) {
+    taken_.push_back(std::make_shared<Link>(connector_.connect(0, Role::exclusive)));
+    taken_.back()->client->watch_breaks(listener_);
+  } else {
+    return *std::ranges::min_element(taken_, {}, &Link::users);
   }
-  taken_.push_back(std::move(idle_.back().link));
-  idle_.pop_back();
   return taken_.back();
 }
 
-void LinkPool::put(std::shared_ptr<Link> link) {
+void LinkPool::put(std::shared_ptr<Link> link, std::size_t leases) {
   const Instant now = connector_.env().now();
   std::erase(taken_, link);
   close_expired(now);
-  if (!link->is_idle() || idle_.size() == kMaxIdle) return link->client->close();
+  if (!link->is_idle()) return link->client->close();
   idle_.push_back({std::move(link), now});
+  for (; idle_.size() > kMaxIdle + leases; idle_.pop_front()) idle_.front().link->client->close();
 }
 
 void LinkPool::close_expired(Instant now) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lockcore/src/redis/info_text.h"
 #include "lockcore/src/redis/servers.h"
 
 namespace holdfast {
@@ -27,6 +28,21 @@ std::string format_address(const Endpoint& endpoint) {
   return endpoint.host + ":" + std::to_string(endpoint.port);
 }
 
+// Returns the reply to ROLE. An ACL without the admin commands denies that, so the role then comes
+// from INFO.
+Task<CallResult> read_role(RedisClient& client, Instant deadline) {
+  Command query = {"ROLE"};
+  CallResult role = co_await Call(client, std::move(query), deadline);
+  if (role.answered() || !is_access_denied(role.reply.text)) co_return role;
+
+  Command fallback = {"INFO", "replication"};
+  CallResult info = co_await Call(client, std::move(fallback), deadline);
+  if (!info.answered()) co_return is_access_denied(info.reply.text) ? role : info;
+  const auto name = info_field(info.reply.text, "role");
+  if (name) role = {ExecutionStatus::answered, Reply::array({Reply::bulk(*name)})};
+  co_return role;
+}
+
 }  // namespace
 
 MasterConnection::Session::Session(MasterConnection& parent, Endpoint address)
@@ -46,6 +62,7 @@ void MasterConnection::Session::connected() {
   // The client has replaced a stalled socket. Keep the client, because it cleans up after the old
   // socket. The new generation makes locks check the server's identity and role again.
   ++owner.generation_;
+  owner.report_break();
   owner.rediscover_master();
   if (owner.listener_ != nullptr) owner.listener_->connected();
 }
@@ -101,7 +118,7 @@ void MasterConnection::enqueue(Exchange& exchange, Instant until, const std::str
   entry.exchange = &exchange;
   entry.number = ++last_call_number_;
   for (CallResult& result : exchange.results) {
-    result = {ExecutionStatus::not_executed, Reply::error(text)};
+    result = {ExecutionStatus::not_executed, Reply::error(text), /*is_from_discovery=*/true};
   }
   entry.deadline.waiting = exchange.waiting;
   env_.arm(entry.deadline, until);
@@ -216,6 +233,7 @@ void MasterConnection::notify_disconnected() {
 // Reconnects for the pub/sub listener. The delay prevents a busy loop if the connection closes
 // immediately each time, as it does when the user may not subscribe.
 void MasterConnection::on_session_lost() {
+  report_break();
   notify_disconnected();
   if (!listener_active_) return;
   const Instant again = std::max(env_.now(), connected_at_ + kMaxBackoff);
@@ -232,6 +250,7 @@ void MasterConnection::close_session() {
   if (!is_up()) return;
   session_->ended = true;
   session_->client->close();
+  if (!closed_) report_break();
   notify_disconnected();
 }
 
@@ -285,8 +304,7 @@ Task<void> MasterConnection::discover(std::shared_ptr<MasterConnection> self, Du
 Task<void> MasterConnection::verify_role(std::shared_ptr<MasterConnection> self, Duration timeout) {
   const std::shared_ptr<RedisClient> client = self->session_->client;
   const Instant until = self->env_.now() + timeout;
-  Command query = {"ROLE"};
-  const CallResult role = co_await Call(*client, std::move(query), until);
+  const CallResult role = co_await read_role(*client, until);
   self->sentinels_->on_role(self->session_->endpoint, role);
   if (role.answered() && !is_master_reply(role)) self->close_session();
 }
@@ -298,8 +316,7 @@ Task<void> MasterConnection::switch_to(std::shared_ptr<MasterConnection> self, E
   self->close_session();
   auto session = std::make_unique<Session>(*self, std::move(target));
   const Instant until = self->env_.now() + timeout;
-  Command query = {"ROLE"};
-  const CallResult role = co_await Call(*session->client, std::move(query), until);
+  const CallResult role = co_await read_role(*session->client, until);
   self->sentinels_->on_role(session->endpoint, role);
   if (self->closed_) co_return;
   const std::string address = format_address(session->endpoint);
@@ -310,7 +327,8 @@ Task<void> MasterConnection::switch_to(std::shared_ptr<MasterConnection> self, E
   } else if (role.answered()) {
     self->set_error(where + "is not a master");
   } else if (is_permanent_error(role.reply.text)) {
-    self->set_error(role.reply.text + " (from " + address + ")");
+    const char* const fix = is_access_denied(role.reply.text) ? "; allow ROLE or INFO" : "";
+    self->set_error(role.reply.text + " (from " + address + ")" + fix);
   } else {
     self->set_error(where + "is unavailable: " + role.reply.text);
   }

@@ -1,33 +1,34 @@
 // What INFO and ROLE have revealed about the master behind one address. Performs no I/O.
 #pragma once
 
-#include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
 #include <holdfast/redis_client.h>
 #include <holdfast/time.h>
 
-#include "lockcore/src/redis/servers.h"
+#include "lockcore/src/redis/replica_status.h"
 
 namespace holdfast {
 
-// The texts of the sections of INFO. One that was not read is empty.
+// The texts of the sections of INFO. One that the server denies is empty.
 struct InfoSections {
-  std::string_view replication, memory;
+  std::string_view server, replication, memory;
+};
+
+// The start of the master's process.
+struct MasterStart {
+  Instant at = Instant::min();  // The latest time at which it can have been.
+  bool is_restart = false;      // Another master has run before it.
+  bool is_harmless = false;  // It has the keys of that one, as far as replication passes them on.
+  Instant examined_at = Instant::min();  // When the client last looked for evidence of either.
+  bool has_asked_replicas = false;
 };
 
 class MasterFacts {
  public:
-  enum class Replicas : std::uint8_t {
-    none,
-    online,
-    silent,  // The master still lists them as online, but has long heard from none of them.
-  };
-
-  // Records the replies to INFO, which was sent at `sent`.
-  void update(const ServerInfo& server, const InfoSections& info, Instant sent, Instant now);
+  // Records the replies to INFO, which was sent at `sent`. Uses whichever fields they have.
+  void update(const InfoSections& info, Instant sent, Instant now);
   // Records the reply of the same master to ROLE, which was sent at `sent`.
   void update(const Reply& role, Instant sent);
 
@@ -35,20 +36,24 @@ class MasterFacts {
   bool needs_info(Instant now) const;
   // Returns true if the server has replied within `max_age`.
   bool is_fresh(Instant now, Duration max_age) const { return seen_at_ > now - max_age; }
-  Replicas replicas() const noexcept { return replicas_; }
+  const std::string& run_id() const noexcept { return run_id_; }
   // Returns why the server can evict a lock, or "".
   const std::string& eviction() const noexcept { return eviction_; }
-  // Returns the latest time at which the server can have restarted.
-  std::optional<Instant> restarted_at() const noexcept { return restarted_at_; }
+  // Returns the latest time at which a restart can have lost keys, or Instant::min().
+  Instant restarted_at() const noexcept;
+
+  ReplicaStatus replicas;
+  MasterStart start;
+  Instant replica_is_slow_until{};  // Until then, waiting for all replicas is not worth the time.
 
  private:
+  void note_process(std::string_view server, Instant now);
+
   std::string run_id_;
   std::string eviction_;
-  Instant seen_at_ = Instant::min();  // The server `run_id_` was running after this time.
+  Instant seen_at_ = Instant::min();  // The current process was running after this time.
   Instant info_at_ = Instant::min();
-  std::optional<Instant> restarted_at_;
-  std::optional<Instant> loading_since_;  // Each replica that could confirm has seemed to load.
-  Replicas replicas_ = Replicas::none;
+  Instant earlier_restart_ = Instant::min();  // restarted_at() of the previous process.
 };
 
 }  // namespace holdfast

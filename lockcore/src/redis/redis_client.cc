@@ -63,6 +63,11 @@ bool is_permanent_error(std::string_view text) {
          text.starts_with("ERR SELECT") || is_access_denied(text);
 }
 
+bool is_rejection(const Reply& reply) {
+  return reply.is_error() &&
+         (reply.text.starts_with("DENIED ") || reply.text.starts_with("ERR max number of clients"));
+}
+
 bool suggests_failover(const CallResult& result) {
   if (result.answered()) return false;
   const std::string_view text = result.reply.text;
@@ -79,6 +84,17 @@ CallResult classify(Reply reply) {
       contains(kNeverExecuted, code) || (contains(kNotExecutedOutsideScripts, code) && !in_script);
   return {refused ? ExecutionStatus::not_executed : ExecutionStatus::maybe_executed,
           std::move(reply)};
+}
+
+void RedisClient::watch_breaks(const std::weak_ptr<BreakListener>& listener) {
+  std::erase_if(break_listeners_, [](const auto& one) { return one.expired(); });
+  break_listeners_.push_back(listener);
+}
+
+void RedisClient::report_break() const {
+  for (const auto& one : break_listeners_) {
+    if (const auto listener = one.lock()) listener->on_break();
+  }
 }
 
 }  // namespace holdfast

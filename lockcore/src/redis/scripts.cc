@@ -252,9 +252,14 @@ namespace {
 // Returns the pipeline for a write that needs ASKING before it or WAIT after it.
 std::vector<Command> write_pipeline(Command command, bool asking, Replication replication) {
   std::vector<Command> commands;
-  commands.reserve(3);
+  commands.reserve(4);
   if (asking) commands.emplace_back().add("ASKING");
   commands.push_back(std::move(command));
+  if (replication.preferred > 0) {
+    commands.emplace_back().add("WAIT").add(replication.preferred).add(replication.preferred_ms);
+    replication.timeout_ms =
+        std::max<std::int64_t>(replication.timeout_ms - replication.preferred_ms, 1);
+  }
   if (replication.replicas > 0) {
     commands.emplace_back().add("WAIT").add(replication.replicas).add(replication.timeout_ms);
   }
@@ -292,7 +297,8 @@ Task<WriteResult> write_to_server(RedisClient& client, Command command, bool ask
       written.acknowledged =
           static_cast<int>(std::clamp<std::int64_t>(results.back().reply.integer, 0, 1'000'000));
     }
-    if (replication.replicas > 0 && is_unavailable_command(results.back())) {
+    written.is_wait_denied = replication.replicas > 0 && is_unavailable_command(results.back());
+    if (written.is_wait_denied || (replication.replicas > 0 && written.complete)) {
       written.wait_error = shorten_error(results.back().reply.text);
     }
     written.result = std::move(results[asking ? 1 : 0]);

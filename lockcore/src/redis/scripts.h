@@ -116,13 +116,17 @@ Command as_eval(const ScriptCall& call);
 struct Replication {
   int replicas = 0;
   std::int64_t timeout_ms = 1;
+  // If this is set, a WAIT for this many comes first, and gets a part of the timeout.
+  int preferred = 0;
+  std::int64_t preferred_ms = 1;
 };
 
 struct WriteResult {
   CallResult result = {};
   int acknowledged = 0;         // The result of WAIT, or 0 if it failed.
   bool complete = false;        // Every command received a reply.
-  std::string wait_error = {};  // Set if the server does not offer WAIT to this client.
+  std::string wait_error = {};  // The server's error, if it has replied to WAIT with one.
+  bool is_wait_denied = false;  // That error says that this client cannot use WAIT at all.
 };
 
 // Sends `command`, followed by WAIT if `replication` requires it. Both use the same connection,

@@ -1,23 +1,15 @@
 #include "lockcore/src/redis/sentinel_reports.h"
 
 #include <algorithm>
-#include <charconv>
+#include <functional>
 #include <utility>
 
+#include "lockcore/src/redis/info_text.h"
 #include "lockcore/src/redis/servers.h"
 
 namespace holdfast {
 
 namespace {
-
-// Parses the whole of `text` as a number.
-template <class Number>
-std::optional<Number> parse_number(std::string_view text) {
-  Number value = 0;
-  const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || stop != text.data() + text.size()) return std::nullopt;
-  return value;
-}
 
 // Returns a field of the description of a master, a replica or a Sentinel, or "".
 std::string_view field_of(const Reply& fields, std::string_view name) {
@@ -25,6 +17,13 @@ std::string_view field_of(const Reply& fields, std::string_view name) {
     if (fields.elements[at].text == name) return fields.elements[at + 1].text;
   }
   return {};
+}
+
+// Reads a field in milliseconds. The limit of a century prevents an overflow.
+std::optional<Duration> duration_of(const Reply& fields, std::string_view name) {
+  const auto count = parse_number<std::uint64_t>(field_of(fields, name));
+  if (!count || *count > 100ULL * 365 * 24 * 3'600'000) return std::nullopt;
+  return std::chrono::milliseconds(*count);
 }
 
 bool has_flag(const Reply& fields, std::string_view flag) {
@@ -50,20 +49,34 @@ std::optional<Endpoint> read_master_address(const Reply& address, const Endpoint
   return discovered_endpoint(origin, address.elements[0].text, *port);
 }
 
-void read_master_state(const Reply& fields, SentinelReport& report) {
+void read_master_state(const Reply& fields, const Reply& replicas, Instant asked, Instant now,
+                       SentinelReport& report) {
   report.epoch = parse_number<std::uint64_t>(field_of(fields, "config-epoch")).value_or(0);
   if (const auto others = parse_number<std::uint16_t>(field_of(fields, "num-other-sentinels"))) {
     report.group_size = *others + 1U;
   }
+  report.quorum = parse_number<std::uint16_t>(field_of(fields, "quorum")).value_or(1);
+  report.replicas = parse_number<std::uint16_t>(field_of(fields, "num-slaves")).value_or(0);
 
-  // From these two states on, the Sentinel reports the new address, but the old master's flags.
+  // From these two states on, the Sentinel reports the new address, but describes the old master.
   const std::string_view state = field_of(fields, "failover-state");
-  if (state == "reconf_slaves" || state == "update_config") {
-    report.failover = FailoverStage::reconfiguring;
-    return;
-  }
-  if (has_flag(fields, "failover_in_progress")) report.failover = FailoverStage::promoting;
+  if (state == "reconf_slaves" || state == "update_config") return;
+  report.is_failing_over = has_flag(fields, "failover_in_progress");
   report.reaches_master = !has_flag(fields, "s_down") && !has_flag(fields, "disconnected");
+  report.master_run_id = field_of(fields, "runid");
+  const auto silence = duration_of(fields, "last-ok-ping-reply");
+  const auto down_after = duration_of(fields, "down-after-milliseconds");
+  if (silence && down_after && report.reaches_master && !report.is_failing_over) {
+    report.trusts_master_until = asked - *silence + *down_after;
+  }
+
+  const auto is_down = [](const Reply& replica) { return has_flag(replica, "s_down"); };
+  report.are_replicas_down =
+      !replicas.elements.empty() && std::ranges::all_of(replicas.elements, is_down);
+  for (const Reply& replica : replicas.elements) {
+    const auto age = duration_of(replica, "role-reported-time");
+    if (age) report.has_replica_since = std::min(report.has_replica_since, now - *age);
+  }
 }
 
 std::vector<SentinelPeer> read_peers(const Reply& list, const Endpoint& origin) {
@@ -76,11 +89,6 @@ std::vector<SentinelPeer> read_peers(const Reply& list, const Endpoint& origin) 
                      has_flag(peer, "s_down")});
   }
   return peers;
-}
-
-bool are_all_replicas_down(const Reply& list) {
-  const auto is_down = [](const Reply& replica) { return has_flag(replica, "s_down"); };
-  return !list.elements.empty() && std::ranges::all_of(list.elements, is_down);
 }
 
 bool SentinelReports::add(const SentinelReport& report) {
@@ -105,6 +113,22 @@ std::size_t SentinelReports::majority_for(const Endpoint& master) const {
   }
   std::ranges::sort(sizes);
   return std::max(listed_, sizes.empty() ? 0 : sizes[sizes.size() / 2]) / 2 + 1;
+}
+
+Instant SentinelReports::earliest_failover(const Endpoint& master) const {
+  std::vector<Instant> times;
+  std::size_t size = listed_, quorum = SIZE_MAX;
+  for (const SentinelReport& report : all_) {
+    if (!report.names(master)) continue;
+    times.push_back(report.trusts_master_until);
+    size = std::max(size, report.group_size);
+    quorum = std::min(quorum, report.quorum);
+  }
+  // No quorum is left while this many trust the master.
+  const std::size_t needed = size - std::min(size, quorum) + 1;
+  if (times.size() < needed) return Instant::min();
+  std::ranges::sort(times, std::greater());
+  return times[needed - 1];
 }
 
 const SentinelReport* SentinelReports::find_majority() const {

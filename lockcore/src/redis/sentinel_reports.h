@@ -11,15 +11,9 @@
 
 #include <holdfast/env.h>
 #include <holdfast/redis_client.h>
+#include <holdfast/time.h>
 
 namespace holdfast {
-
-// Ordered by how much the stage endangers a write on the master that the Sentinel reports.
-enum class FailoverStage : std::uint8_t {
-  none,
-  reconfiguring,  // The new master is promoted, and the other replicas are being moved to it.
-  promoting,      // The reported master is about to be replaced, or has just been.
-};
 
 struct SentinelPeer {
   Endpoint endpoint;
@@ -33,9 +27,16 @@ struct SentinelReport {
   std::string id = {};    // Its run ID, or else its name.
   std::uint64_t epoch = 0;
   std::size_t group_size = 1;  // The Sentinels that it knows, with itself and those that are down.
-  FailoverStage failover = FailoverStage::none;
+  std::size_t quorum = 1;
+  int replicas = 0;              // The replicas that it knows, with those that are down.
+  bool is_failing_over = false;  // The reported master is about to be replaced, or has just been.
   bool reaches_master = true;
   bool are_replicas_down = false;  // It knows a replica, and regards every one as down.
+  // It cannot regard the master as down before this time.
+  Instant trusts_master_until = Instant::min();
+  std::string master_run_id = {};  // Empty if it has not read one.
+  // It has known a replica since this time, which it can have learned only from a master.
+  Instant has_replica_since = Instant::max();
   // The other Sentinels that it listed when it was last asked. Null if it has never said.
   std::shared_ptr<const std::vector<SentinelPeer>> peers = nullptr;
 
@@ -48,12 +49,12 @@ struct SentinelReport {
 
 // Reads the reply to SENTINEL GET-MASTER-ADDR-BY-NAME. The result has the settings of `origin`.
 std::optional<Endpoint> read_master_address(const Reply& address, const Endpoint& origin);
-// Adds the reply to SENTINEL MASTER. Leaves the fields that it lacks unchanged.
-void read_master_state(const Reply& fields, SentinelReport& report);
+// Adds the replies to SENTINEL MASTER and SENTINEL REPLICAS, which were asked for at `asked` and
+// have arrived by `now`. Leaves the fields that they lack unchanged.
+void read_master_state(const Reply& fields, const Reply& replicas, Instant asked, Instant now,
+                       SentinelReport& report);
 // Reads the reply to SENTINEL SENTINELS. The endpoints have the settings of `origin`.
 std::vector<SentinelPeer> read_peers(const Reply& list, const Endpoint& origin);
-// Reads the reply to SENTINEL REPLICAS.
-bool are_all_replicas_down(const Reply& list);
 
 // The reports of one survey, which is a round of questions to all Sentinels. Each gives one report.
 class SentinelReports {
@@ -70,6 +71,9 @@ class SentinelReports {
   // Returns how many Sentinels are a majority, by the median count of those that name `master`. One
   // that was just installed knows no others yet, so the listed ones are the minimum.
   std::size_t majority_for(const Endpoint& master) const;
+  // Returns the time before which no quorum can regard `master` as down, whatever the silent
+  // Sentinels think. Returns Instant::min() if too few have replied.
+  Instant earliest_failover(const Endpoint& master) const;
   // Returns the report that a majority of the Sentinels, and of the replies, agrees with, or null.
   const SentinelReport* find_majority() const;
   // Returns the report with the highest epoch among those that most of the replies vouch for, by

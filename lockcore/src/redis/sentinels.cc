@@ -55,10 +55,11 @@ struct Sentinels::Sentinel final : PushListener {
     // The simulator's endpoints have only a name.
     return endpoint.host.empty() ? endpoint.name == address.name : same_server(endpoint, address);
   }
-  void set_failover(FailoverStage stage, Instant as_of) {
+  void set_failover(bool is_on, Instant as_of) {
     if (as_of < failover_as_of) return;
-    failover = stage;
+    is_failing_over = is_on;
     failover_as_of = as_of;
+    if (is_on && group.is_failing_over(kEpochSpreadsWithin)) group.revoke_earliest_failover();
   }
 
   Sentinels& group;
@@ -67,7 +68,7 @@ struct Sentinels::Sentinel final : PushListener {
   bool is_silent = false;  // It did not answer the previous question.
   std::string id = {};     // Its run ID. Empty if it is silent, or if it denies SENTINEL MYID.
   std::optional<SentinelReport> latest = {};
-  FailoverStage failover = FailoverStage::none;  // From its latest report or message.
+  bool is_failing_over = false;  // From its latest report or message.
   Instant failover_as_of = Instant::min();
   std::shared_ptr<RedisClient> commands = nullptr;
   std::shared_ptr<RedisClient> pubsub = nullptr;
@@ -215,7 +216,7 @@ void Sentinels::on_message(Sentinel& from, const Reply& message) {
   if (channel == kNewSentinelChannel && text.find(" @ " + name) != text.npos) {
     members_due_ = Instant();
   } else if (channel == kFailoverChannel && text.starts_with("master " + name)) {
-    from.set_failover(FailoverStage::promoting, env_.now());
+    from.set_failover(true, env_.now());
   } else if (channel == kSwitchChannel && text.starts_with(name)) {
     must_ask = policy_.watches_failovers;
   } else {
@@ -273,7 +274,8 @@ std::optional<SentinelReport> Sentinels::read_report(Survey& survey, Sentinel& s
   };
   if (!results[0].answered() && is_permanent_error(address.text)) {
     ++survey.permanent_errors;
-    survey.permanent_error = address.text + " (from " + name + ")";
+    survey.permanent_error = address.text + " (from " + name +
+                             "); check sentinel_user and sentinel_password, and their ACL";
   }
   if (!results[0].answered()) return fail(": " + address.text);
   if (address.is_nil()) return fail(" does not monitor a master with that name");
@@ -288,9 +290,9 @@ std::optional<SentinelReport> Sentinels::read_report(Survey& survey, Sentinel& s
 
   SentinelReport report{*std::move(master), name, sentinel.id.empty() ? name : sentinel.id};
   report.group_size = master_.sentinels.size();
-  read_master_state(fields, report);
-  report.are_replicas_down =
-      policy_.watches_replicas && are_all_replicas_down(results.back().reply);
+  const Reply no_replicas;
+  const Reply& replicas = policy_.watches_replicas ? results.back().reply : no_replicas;
+  read_master_state(fields, replicas, survey.started, env_.now(), report);
   if (survey.asks_for_members && results[3].answered() && !sentinel.id.empty()) {
     report.peers = std::make_shared<const std::vector<SentinelPeer>>(
         read_peers(results[3].reply, sentinel.endpoint));
@@ -309,7 +311,7 @@ void Sentinels::record(Survey& survey, Sentinel& sentinel, const std::vector<Cal
   const bool is_another = sentinel.latest && sentinel.latest->id != report->id;
   if (is_another) members_due_ = Instant();
   sentinel.latest = report;
-  sentinel.set_failover(report->failover, survey.started);
+  sentinel.set_failover(report->is_failing_over, survey.started);
   if (!survey.reports.add(*report) || !known_) return;
 
   add_members(survey);
@@ -368,6 +370,9 @@ void Sentinels::follow(const SentinelReport& report, const Survey& survey) {
   add_members(survey);
   if (!has_moved) return;
   is_master_gone_ = are_replicas_down_ = false;
+  ++moves_;
+  if (policy_.on_move) policy_.on_move();
+  revoke_earliest_failover();
   notify_followers();
 }
 
@@ -384,14 +389,24 @@ void Sentinels::add_members(const Survey& survey) {
 void Sentinels::count_majority(const Survey& survey) {
   if (!known_) return;
   std::size_t naming = 0, reaching = 0, without_replicas = 0;
+  int replicas = 0;
   for (const SentinelReport& report : survey.reports.all()) {
     if (!report.names(known_->master)) continue;
     ++naming;
+    replicas = std::max(replicas, report.replicas);
     if (report.reaches_master) ++reaching;
     if (report.are_replicas_down) ++without_replicas;
   }
 
   const std::size_t majority = survey.reports.majority_for(known_->master);
+  // A minority may have forgotten a replica that the others can still promote.
+  const bool is_final = naming >= majority && survey.pending == 0;
+  known_replicas_ = is_final ? replicas : std::max(known_replicas_, replicas);
+  if (!is_failing_over(kEpochSpreadsWithin)) {
+    const Instant proven = survey.reports.earliest_failover(known_->master);
+    earliest_failover_ = std::max(earliest_failover_, proven);
+  }
+
   if (without_replicas >= majority) {
     are_replicas_down_ = true;
   } else if (naming - without_replicas >= majority || survey.pending == 0) {
@@ -411,15 +426,18 @@ void Sentinels::update_addresses(const std::shared_ptr<Survey>& survey) {
     add_members(*survey);
   }
 
-  std::vector<SentinelPeer> peers;  // Those that are up.
-  std::size_t members = 0;
-  for (const SentinelReport& report : survey->reports.all()) {
-    if (is_member(report)) ++members;
+  const std::vector<SentinelReport>& reports = survey->reports.all();
+  const auto members = std::ranges::count_if(reports, [&](auto& one) { return is_member(one); });
+  const bool has_majority = known_ && std::cmp_greater(members, known_->group_size / 2);
+  std::vector<SentinelPeer> peers;
+  for (const SentinelReport& report : reports) {
     if (!report.peers || !(is_member(report) || has_no_master(*survey))) continue;
-    std::ranges::remove_copy_if(*report.peers, std::back_inserter(peers), &SentinelPeer::is_down);
+    std::ranges::copy(*report.peers, std::back_inserter(peers));
   }
+  // A Sentinel that is cut off regards the others as down, although the client may reach them.
+  std::ranges::stable_partition(peers, std::not_fn(&SentinelPeer::is_down));
+  if (has_majority) std::erase_if(peers, std::mem_fn(&SentinelPeer::is_down));
 
-  const bool has_majority = known_ && members > known_->group_size / 2;
   std::vector<std::shared_ptr<Sentinel>> kept;
   for (const auto& one : all_) {
     const bool is_copy = !one->id.empty() && std::ranges::count(kept, one->id, &Sentinel::id) > 0;
@@ -486,15 +504,28 @@ bool Sentinels::is_replaced(const Endpoint& server) const {
   return known_ && !known_->names(server);
 }
 
-FailoverStage Sentinels::failover(Duration max_age) const {
-  FailoverStage worst = FailoverStage::none;
-  for (const auto& one : all_) {
-    if (one->failover == FailoverStage::none || !one->latest || !known_) continue;
+bool Sentinels::is_failing_over(Duration max_age) const {
+  return std::ranges::any_of(all_, [&](const auto& one) {
+    if (!one->is_failing_over || !one->latest || !known_) return false;
     const bool is_current = is_member(*one->latest) && one->latest->epoch >= known_->epoch;
-    const bool is_recent = env_.now() - one->failover_as_of < max_age;
-    if (is_current && is_recent) worst = std::max(worst, one->failover);
-  }
-  return worst;
+    return is_current && env_.now() - one->failover_as_of < max_age;
+  });
+}
+
+void Sentinels::revoke_earliest_failover() {
+  const bool was_set = std::exchange(earliest_failover_, Instant::min()) != Instant::min();
+  if (was_set && policy_.on_failover) policy_.on_failover();
+}
+
+// A Sentinel learns its replicas anew in each failover, so they are never older than a promoted
+// master. It keeps a former run_id for up to 10 s.
+bool Sentinels::knew_earlier_master(std::string_view run_id, Instant started) const {
+  return std::ranges::any_of(all_, [&](const auto& one) {
+    const std::optional<SentinelReport>& report = one->latest;
+    if (!report || !known_ || !report->agrees_with(*known_)) return false;
+    const bool knows_other_id = !report->master_run_id.empty() && report->master_run_id != run_id;
+    return knows_other_id || report->has_replica_since < started;
+  });
 }
 
 // Returns true if any follower will ask the Sentinels.

@@ -28,6 +28,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <holdfast/env.h>
@@ -41,12 +42,14 @@
 namespace holdfast {
 
 struct SentinelPolicy {
-  // The caller has each write confirmed, by a replica or by confirm_master(). Silent Sentinels then
-  // count against the first master, but a new connection to a known master needs no reply.
+  // The caller has each write confirmed, by all replicas or by confirm_master(). Silent Sentinels
+  // then count against the first master, but a new connection to a known master needs no reply.
   bool requires_majority = false;
-  bool watches_failovers = false;  // Sentinels::failover() hears of a failover as it starts.
-  bool watches_replicas = false;   // Enables Sentinels::are_replicas_down().
+  bool watches_failovers = false;  // Sentinels::is_failing_over() hears of a failover as it starts.
+  bool watches_replicas = false;   // Enables are_replicas_down() and knew_earlier_master().
   std::function<void(const std::string&)> warn = {};
+  std::function<void()> on_failover = {};  // Called when earliest_failover() is revoked.
+  std::function<void()> on_move = {};      // Called when the client follows another master.
 };
 
 class Sentinels : public std::enable_shared_from_this<Sentinels> {
@@ -84,14 +87,23 @@ class Sentinels : public std::enable_shared_from_this<Sentinels> {
   void on_role(const Endpoint& server, const CallResult& role);
   // Returns true if the client now follows another master than `server`.
   bool is_replaced(const Endpoint& server) const;
+  // Returns how often the client has gone from one master to another.
+  std::uint64_t moves() const noexcept { return moves_; }
   // Returns when the latest find_master() that has finished began.
   Instant asked_at() const noexcept { return asked_at_; }
 
   // Returns true if a majority, asked after this call began, names and reaches the client's master
   // by `deadline`. Concurrent calls share their questions.
   static Task<bool> confirm_master(std::shared_ptr<Sentinels> self, Instant deadline);
-  // Returns the most dangerous stage that a member has reported within `max_age` and not revoked.
-  FailoverStage failover(Duration max_age) const;
+  // Returns true if a member has reported within `max_age` that it is replacing the master.
+  bool is_failing_over(Duration max_age) const;
+  // Returns the time before which the Sentinels cannot begin a failover unless they are told to.
+  Instant earliest_failover() const noexcept { return earliest_failover_; }
+  // Returns how many replicas the Sentinels know, including those that are down.
+  int known_replicas() const noexcept { return known_replicas_; }
+  // Returns true if a member has known another process at the master's address than `run_id`, which
+  // has started after `started`.
+  bool knew_earlier_master(std::string_view run_id, Instant started) const;
   // Returns true if a majority regards all replicas of the master as down.
   bool are_replicas_down() const noexcept { return are_replicas_down_; }
   // Returns true if no majority has replied to any survey for more than kAnswerTtl.
@@ -99,7 +111,10 @@ class Sentinels : public std::enable_shared_from_this<Sentinels> {
 
   void join(Follower& follower) { followers_.push_back(&follower); }
   void leave(Follower& follower) noexcept { std::erase(followers_, &follower); }
-  void stop_warning() noexcept { policy_.warn = nullptr; }
+  void stop_callbacks() noexcept {
+    policy_.warn = nullptr;
+    policy_.on_failover = policy_.on_move = nullptr;
+  }
 
  private:
   struct Sentinel;
@@ -125,6 +140,7 @@ class Sentinels : public std::enable_shared_from_this<Sentinels> {
   void follow(const SentinelReport& report, const Survey& survey);
   void add_members(const Survey& survey);
   void count_majority(const Survey& survey);
+  void revoke_earliest_failover();
   void update_addresses(const std::shared_ptr<Survey>& survey);
   void warn_of_dissent(const Survey& survey);
   void warn(const std::string& text) const;
@@ -140,6 +156,9 @@ class Sentinels : public std::enable_shared_from_this<Sentinels> {
   Instant known_at_{};                   // When that was asked for.
   bool is_master_gone_ = false;          // It has failed its latest ROLE check.
   bool are_replicas_down_ = false, lacks_majority_ = false;
+  int known_replicas_ = 0;
+  std::uint64_t moves_ = 0;
+  Instant earliest_failover_ = Instant::min();
   Instant asked_at_{};
   Instant members_due_{};                  // When to ask for the other Sentinels again.
   std::optional<Instant> minority_since_;  // Since when no majority has replied.

@@ -29,12 +29,6 @@ constexpr std::size_t kMaxRetired = 4;
 constexpr std::size_t kMaxUnanswered = 4096;
 constexpr std::size_t kAllUnwritten = std::numeric_limits<std::size_t>::max();
 
-// Returns true if the server rejects the connection itself (protected mode or maxclients).
-bool is_rejection(const Reply& reply) {
-  return reply.is_error() &&
-         (reply.text.starts_with("DENIED ") || reply.text.starts_with("ERR max number of clients"));
-}
-
 Timer background_timer(void (*callback)(void*), void* context) {
   Timer timer;
   timer.callback = callback;
@@ -191,6 +185,7 @@ void ServerConnection::drop(Socket& socket, const std::string& why) {
     std::erase_if(retired_, [&socket](const auto& one) { return one.get() == &socket; });
     return;
   }
+  if (is_up() && !is_rejection(Reply::error(why))) report_break();
   const Instant now = env_.now();
   // Keep the back-off if the socket did not last: a server at maxclients accepts, then closes.
   if (is_up() && now - socket.since > kMaxReconnectDelay) backoff_ = {};
@@ -308,6 +303,7 @@ void ServerConnection::replace_socket() {
   const auto self = shared_from_this();
   fail_all(sent_, 0, "connection lost: it stalled and was replaced");
   if (closed_) return;
+  report_break();
   env_.disarm(pubsub_check_);
   if (!socket_->subscribed) {  // A subscriber's socket carries no releases, so it can be closed.
     socket_->state = Socket::State::retired;

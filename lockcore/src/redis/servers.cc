@@ -1,7 +1,6 @@
 #include "lockcore/src/redis/servers.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "lockcore/src/redis/info_text.h"
@@ -61,20 +60,12 @@ std::string eviction_warning(std::string_view server_name, std::string_view memo
 
 std::optional<ServerInfo> parse_server_info(std::string_view server, std::string_view replication) {
   const auto run_id = info_field(server, "run_id");
-  const auto uptime = info_field(server, "uptime_in_seconds");
+  const auto uptime = info_seconds(server, "uptime_in_seconds");
   const auto role = info_field(replication, "role");
   if (!run_id || run_id->empty() || !uptime || !role) return std::nullopt;
-  std::int64_t seconds = 0;
-  const auto [stop, error] =
-      std::from_chars(uptime->data(), uptime->data() + uptime->size(), seconds);
-  constexpr std::int64_t kMaxSeconds = 100LL * 365 * 24 * 3600;  // Prevents Duration overflow.
-  if (error != std::errc() || stop != uptime->data() + uptime->size() || seconds > kMaxSeconds) {
-    return std::nullopt;
-  }
   // Valkey renamed redis_mode to server_mode.
   const bool cluster = server.find("_mode:cluster") != server.npos;
-  return ServerInfo{std::string(*run_id), *role == "master", std::chrono::seconds(seconds),
-                    cluster};
+  return ServerInfo{std::string(*run_id), *role == "master", *uptime, cluster};
 }
 
 bool is_master_reply(const CallResult& role) {
@@ -90,7 +81,7 @@ bool Servers::update(std::size_t node, ServerInfo info, Instant now) {
     server.seen = ++changes_;
     find_duplicates();
     // Use only the first uptime reported. A wall clock jump could distort later ones.
-    server.up_since = now - (info.uptime - std::chrono::seconds(1));
+    server.up_since = now - (info.uptime - kUptimeError);
   }
   server.info_error.clear();
   server.master = info.master;

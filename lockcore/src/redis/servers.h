@@ -28,8 +28,7 @@ std::string eviction_warning(std::string_view server_name, std::string_view memo
 struct ServerInfo {
   std::string run_id;  // Changes with every restart.
   bool master = false;
-  // Redis subtracts two whole-second timestamps, so this can be up to one second too high.
-  Duration uptime{};
+  Duration uptime{};  // See kUptimeError.
   bool cluster = false;
 };
 

@@ -148,7 +148,7 @@ TEST(RealCluster, HeldLockSurvivesEveryStepOfAMigration) {
 
 TEST(RealCluster, MigrationStopsFencedAcquiresButNoRelease) {
   RealCluster cluster(0);
-  Client client({.nodes = {cluster.address(0)}});
+  Client client({.nodes = {cluster.address(0)}, .deployment = {.wait_after_restart = false}});
   Lock on_source(client, kKey, kFenced), on_target(client, "{b}new", kPlain);
   on_source.lock();
   cluster.open(kToNode1);

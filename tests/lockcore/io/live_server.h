@@ -38,6 +38,9 @@ inline LockOptions relaxed_options() {
   return options;
 }
 
+// Keeps a client from warning that a test's server has only just started.
+inline constexpr DeploymentOptions kNewServers{.wait_after_restart = false};
+
 inline bool becomes_true(const std::function<bool()>& condition,
                          Duration timeout = std::chrono::seconds(20)) {
   const auto give_up = std::chrono::steady_clock::now() + timeout;

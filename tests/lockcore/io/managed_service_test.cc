@@ -114,7 +114,8 @@ TEST(Eviction, WarnsOnceIfLockKeysCanBeEvicted) {
   const LiveServer redis;
   const auto warnings = [&](const char* policy, const char* limit) {
     query(redis, {"CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", limit});
-    Client client({.nodes = {redis.address()}, .deployment = {.require_noeviction = false}});
+    Client client({.nodes = {redis.address()},
+                   .deployment = {.wait_after_restart = false, .require_noeviction = false}});
     for (int connection = 0; connection < 2; ++connection) {
       Lock(client, "lock:a", relaxed_options()).lock();
       query(redis, {"CLIENT", "KILL", "TYPE", "normal"});
@@ -134,7 +135,7 @@ TEST(Acl, WaitersPollAndWarnIfTheQueueIsDenied) {
   const LiveServer redis;
   query(redis, {"ACL", "SETUSER", "default", "-@list"});
   query(redis, {"SET", "k", "other", "PX", "1000"});
-  Client client({.nodes = {redis.address()}});
+  Client client({.nodes = {redis.address()}, .deployment = kNewServers});
   Lock lock(client, "k", relaxed_options());
   ASSERT_TRUE(lock.try_lock_for(30s));
   EXPECT_EQ(lock.unlock().outcome, ReleaseOutcome::released);
@@ -145,7 +146,7 @@ TEST(Acl, WaitersPollAndWarnIfTheQueueIsDenied) {
 TEST(Acl, ReleaseWorksIfOnlyTheLocksOwnKeyIsAllowed) {
   const LiveServer redis;
   query(redis, {"ACL", "SETUSER", "default", "resetkeys", "~k"});
-  Client client({.nodes = {redis.address()}});
+  Client client({.nodes = {redis.address()}, .deployment = kNewServers});
   Lock lock(client, "k", relaxed_options());
   lock.lock();
   EXPECT_EQ(lock.unlock().outcome, ReleaseOutcome::released);
@@ -158,7 +159,7 @@ TEST(Acl, WaiterWarnsOnceIfItMayNotSubscribe) {
     const LiveServer redis;
     query(redis, {"ACL", "SETUSER", "default", rule});
     query(redis, {"SET", "k", "other", "PX", "500"});
-    Client client({.nodes = {redis.address()}});
+    Client client({.nodes = {redis.address()}, .deployment = kNewServers});
     EXPECT_TRUE(Lock(client, "k", relaxed_options()).try_lock_for(30s));
     ASSERT_EQ(client.warnings().size(), 1U) << rule;
     EXPECT_PRED_FORMAT2(IsSubstring, "refuses wake-ups", client.warnings()[0]);
@@ -169,7 +170,7 @@ TEST(Acl, OwnerDoesNotGiveWayAfterARefusedWakeUp) {
   const LiveServer redis;
   query(redis, {"ACL", "SETUSER", "default", "-@pubsub"});
   query(redis, {"RPUSH", "k:waiters{k}", "first", "second", "third"});
-  Client client({.nodes = {redis.address()}});
+  Client client({.nodes = {redis.address()}, .deployment = kNewServers});
   Lock lock(client, "k", {.retry = 1s});
   for (int i = 0; i < 3; ++i) const std::scoped_lock guard(lock);
   const std::string commands = query(redis, {"INFO", "commandstats"}).text;

@@ -34,6 +34,7 @@ class ReportedLosses : public testing::Test {
   std::vector<std::string> messages_;
   std::optional<Client> client_{
       ClientOptions{.nodes = {redis_.address()},
+                    .deployment = kNewServers,
                     .on_warning = [this](const std::string& text) { messages_.push_back(text); }}};
 };
 

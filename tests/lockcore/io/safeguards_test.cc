@@ -3,7 +3,9 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstring>
 #include <deque>
+#include <filesystem>
 #include <string>
 #include <vector>
 
@@ -100,6 +102,77 @@ TEST(RealSafeguards, ClientThatHasNeverLockedWaitsAfterARestart) {
   Lock lock(client, "job", {.ttl = 1s, .request_timeout = 900ms});
   ASSERT_TRUE(lock.try_lock_for(30s));
   EXPECT_GT(std::chrono::steady_clock::now() - killed, 1s);
+}
+
+TEST(RealSafeguards, RestartCostsNoWaitOnlyIfTheAppendOnlyFileHasSurvived) {
+  for (const bool loses_file : {false, true}) {
+    LiveServer redis({"--appendonly", "yes", "--appendfsync", "always"});
+    Client client({.nodes = {redis.address()}});
+    Lock lock(client, "job", {.ttl = 1h});
+    ASSERT_TRUE(lock.try_lock_for(20s));
+    lock.unlock();
+
+    redis.kill_hard();
+    for (const char* name : {"appendonlydir", "appendonly.aof"}) {
+      if (loses_file) std::filesystem::remove_all(redis.folder() / name);
+    }
+    redis.start();
+    ASSERT_TRUE(becomes_true([&] { return query(redis, {"PING"}).text == "PONG"; }));
+    EXPECT_EQ(lock.try_lock_for(loses_file ? 1s : 20s), !loses_file);
+  }
+}
+
+TEST(RealSafeguards, NewClientWarnsOfAServerThatIsYoungerThanItsTtl) {
+  const LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  EXPECT_TRUE(Lock(client, "job", {.ttl = 1h}).try_lock_for(20s));
+  EXPECT_THAT(client.warnings(), ElementsAre(HasSubstr("has been up for less than the TTL")));
+}
+
+TEST(RealSafeguards, WhatIsLeftOfInfoIsUsed) {
+  const LiveServer redis({"--maxmemory", "100mb", "--maxmemory-policy", "volatile-lru"});
+  query(redis, {"ACL", "SETUSER", "default", "-info", "+info|memory"});
+  Client client({.nodes = {redis.address()}});
+  const LockResult result = Lock(client, "job", relaxed_options()).acquire();
+  EXPECT_THAT(result.text, HasSubstr("require_noeviction"));
+  EXPECT_THAT(client.warnings(),
+              testing::Contains(HasSubstr("cannot work: wait_for_replica (no connected_slaves), "
+                                          "wait_after_restart (no uptime_in_seconds); ")));
+}
+
+TEST(RealSafeguards, ThousandLocksNeedFewConnections) {
+  const WatchedMaster servers(1, 0);
+  query(servers.master, {"CONFIG", "SET", "maxclients", "40"});
+  Client client({.nodes = {servers.master.address()}});
+  std::vector<LockGuard> guards;
+  for (int i = 0; i < 1000; ++i) {
+    Lock lock(client, "job/" + std::to_string(i), {.ttl = 5min, .request_timeout = 5s});
+    guards.emplace_back(lock);
+  }
+
+  query(servers.master, {"CONFIG", "RESETSTAT"});
+  query(servers.master, {"CLIENT", "KILL", "TYPE", "normal"});  // All leases then renew at once.
+  const auto number = [&](const char* section, const char* name) {
+    const std::string text = query(servers.master, {"INFO", section}).text;
+    const std::size_t at = text.find(name);
+    return at == text.npos ? 0 : std::stoi(text.substr(at + std::strlen(name)));
+  };
+  EXPECT_TRUE(becomes_true([&] { return number("commandstats", "cmdstat_wait:calls=") >= 1000; }));
+  EXPECT_TRUE(std::ranges::all_of(guards, &LockGuard::held));
+  EXPECT_EQ(number("stats", "rejected_connections:"), 0);
+}
+
+TEST(SentinelAcl, RoleComesFromInfoOrTheErrorNamesBoth) {
+  const WatchedMaster servers(1, 1);
+  const std::string node = servers.url().insert(std::string("sentinel://").size(), "app:secret@");
+  query(servers.master, {"ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all", "-@admin"});
+  Client client({.nodes = {node}});
+  EXPECT_TRUE(Lock(client, "job", relaxed_options()).try_lock_for(20s));
+
+  query(servers.master, {"ACL", "SETUSER", "app", "-info"});
+  Client blind({.nodes = {node}});
+  const LockResult result = Lock(blind, "job", relaxed_options()).acquire();
+  EXPECT_THAT(result.text, testing::EndsWith("; allow ROLE or INFO"));
 }
 
 TEST(DocumentedAcls, AllowEverythingThatTheLockNeeds) {

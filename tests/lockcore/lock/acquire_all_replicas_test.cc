@@ -96,7 +96,9 @@ TEST(AcquireAllReplicated, FailsAndCleansUpWithoutReplicaAck) {
   start_set(fixture, kA, fixture.a, set);
   fixture.run(3s);
   EXPECT_EQ(set.result.outcome, AcquireOutcome::no_replica_ack);
-  EXPECT_EQ(set.result.text, "n1: 0 of 1 replicas confirmed (request_timeout is 500 ms)");
+  EXPECT_EQ(set.result.text,
+            "n1: 0 of 1 replicas confirmed within half of request_timeout; restore them, or lower "
+            "the option `replicas`");
   EXPECT_LE(set.acquired_at, 500ms);
   EXPECT_FALSE(has_key(fixture, kN1, fixture.a));
 }

@@ -47,7 +47,8 @@ TEST(Replicas, TooFewAcksFailAndAreReported) {
   EXPECT_EQ(fixture.a.use().outcome(), AcquireOutcome::no_replica_ack);
   EXPECT_EQ(fixture.a.use().acquired->replicas_acknowledged, 1);
   EXPECT_EQ(fixture.a.use().acquired->text,
-            "n1: 1 of 2 replicas confirmed (request_timeout is 500 ms)");
+            "n1: 1 of 2 replicas confirmed within half of request_timeout; restore them, or lower "
+            "the option `replicas`");
 
   LockFixture enough(1, 2);
   enough.link(3).hold_stream(true);

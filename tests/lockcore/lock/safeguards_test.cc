@@ -1,4 +1,6 @@
 // Tests what the lock does without options: the safeguards of DeploymentOptions.
+#include "lockcore/src/lock/safeguards.h"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -66,6 +68,25 @@ TEST(WaitForReplica, RefusesALockThatNoReplicaHas) {
   }
 }
 
+Task<void> judge_failed_wait(Env& env, std::vector<Endpoint> nodes, Observer& observer,
+                             NodeReply& answer) {
+  const auto context = std::make_shared<ClientContext>(env, std::move(nodes), observer);
+  LeaseState lease(context, kLock, FullLockOptions({}, {}), 1);
+  const WriteResult written{.complete = true, .wait_error = "ERR not for your account"};
+  Safeguards(lease, Safeguards::Write::attempt).count_replicas(answer, written, {.replicas = 1});
+  co_return;
+}
+
+TEST(WaitForReplica, RefusalQuotesAnUnknownErrorOfWait) {
+  LockFixture fixture(1);
+  NodeReply answer{.kind = ReplyKind::yes};
+  fixture.world.process(kA).start(
+      [&](Env& env) { return judge_failed_wait(env, fixture.endpoints(), fixture.a, answer); });
+  fixture.run(1s);
+  EXPECT_EQ(answer.kind, ReplyKind::unacknowledged);
+  EXPECT_THAT(answer.text, HasSubstr("\"ERR not for your account\"; allow WAIT, or set wait_for_"));
+}
+
 TEST(WaitForReplica, AppliesToALeaseThatBeganBeforeTheReplica) {
   LockFixture fixture(1, 1);
   fixture.world.server(kN2).administer({"REPLICAOF", "NO", "ONE"});
@@ -114,8 +135,8 @@ TEST(WaitForReplica, ReplicaThatKeepsLoadingAFullSyncIsNotAwaited) {
         std::string("role:master\r\nslave0:ip=h,") + replica + "\r\nmaster_repl_offset:42\r\n";
     MasterFacts facts;
     const auto is_online_at = [&](Duration time) {
-      facts.update({.run_id = "a", .master = true}, {info, ""}, Instant() + time, Instant() + time);
-      return facts.replicas() == MasterFacts::Replicas::online;
+      facts.update({"", info, ""}, Instant() + time, Instant() + time);
+      return facts.replicas.state() == ReplicaStatus::State::online;
     };
     EXPECT_TRUE(is_online_at(0s) && is_online_at(1s)) << replica;
     EXPECT_EQ(is_online_at(4s), is_awaited) << replica;
@@ -323,6 +344,76 @@ TEST(WaitAfterRestart, CostsNothingIfTheServerIsDurableOrNew) {
     EXPECT_EQ(fixture.a.use(1).ok(), one == Case::durable || one == Case::off);
     if (fixture.a.use(1).ok()) continue;
     EXPECT_THAT(fixture.a.use(1).acquired->text, HasSubstr("wait_after_restart"));
+  }
+}
+
+TEST(WaitAfterRestart, EndsOnlyIfTheServerHasEveryWrite) {
+  using sim::Persistence;
+  struct Case {
+    Persistence persistence;
+    std::size_t replicas;
+    bool is_orderly, loses_disk, waits;
+  };
+  for (const Case one :
+       {Case{Persistence::aof_always, 0, false, false, false},
+        Case{Persistence::aof_always, 0, false, true, true},
+        Case{Persistence::aof_everysec, 0, false, false, true},
+        Case{Persistence::rdb, 0, true, false, true}, Case{Persistence::rdb, 2, true, false, false},
+        Case{Persistence::rdb, 2, false, false, true}}) {
+    LockFixture fixture(1, one.replicas);
+    sim::RedisServer& master = fixture.world.server(kN1);
+    const char* const fsync = one.persistence == Persistence::aof_always ? "always" : "everysec";
+    configure(fixture, kN1, "appendfsync", fsync);
+    configure(fixture, kN1, "appendonly", one.persistence == Persistence::rdb ? "no" : "yes");
+    configure(fixture, kN1, "save", "3600 1");
+    master.administer({"SAVE"});
+    fixture.start_client(fixture.a, twice_by_default(14s));
+    fixture.at(3s,
+               [&] { one.is_orderly ? master.terminate() : master.crash(sim::CrashKind::kill); });
+    fixture.at(5s, [&] {
+      if (one.loses_disk) master.erase_disk();
+      master.restart(one.persistence);
+    });
+    fixture.run(20s);
+    EXPECT_EQ(fixture.a.use(1).ok(), !one.waits)
+        << static_cast<int>(one.persistence) << one.replicas << one.is_orderly << one.loses_disk;
+  }
+}
+
+Task<void> lock_after_an_hourly_one(Env& env, LockFixture& fixture, Duration& granted) {
+  AsyncClient locks(env, fixture.endpoints(), fixture.a);
+  const LockOptions hourly{.ttl = 1h}, brief{.ttl = 5s};
+  const std::stop_token never;
+  const AcquireResult first = co_await locks.acquire("nightly", hourly, never);
+  co_await first.lease->release();
+  co_await rest(env, 3s);
+  const AcquireResult second = co_await locks.acquire(kLock, brief, never);
+  if (second.lease) granted = fixture.now();
+}
+
+TEST(WaitAfterRestart, KeyWaitsOnlyForItsOwnTtl) {
+  LockFixture fixture(1);
+  Duration granted{};
+  fixture.world.process(kA).start(
+      [&](Env& env) { return lock_after_an_hourly_one(env, fixture, granted); });
+  fixture.at(2s, [&] { lose_data(fixture, kN1); });
+  fixture.run(20s);
+  EXPECT_GT(granted, 7s);
+  EXPECT_LT(granted, 10s);
+}
+
+TEST(WaitAfterRestart, EitherTheUptimeOrTheRunIdRevealsARestart) {
+  for (const auto& [before, after, is_restart] :
+       {std::tuple{"uptime_in_seconds:100", "uptime_in_seconds:3", true},
+        {"uptime_in_seconds:100", "uptime_in_seconds:111", false},
+        {"uptime_in_seconds:0", "uptime_in_seconds:9", false},
+        {"run_id:a", "run_id:b", true},
+        {"run_id:0", "run_id:0", false},
+        {"", "", false}}) {
+    MasterFacts facts;
+    facts.update({before, "", ""}, Instant() + 1h, Instant() + 1h);
+    facts.update({after, "", ""}, Instant() + 1h + 10s, Instant() + 1h + 10s);
+    EXPECT_EQ(facts.restarted_at() != Instant::min(), is_restart) << after;
   }
 }
 

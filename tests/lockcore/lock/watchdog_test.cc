@@ -367,7 +367,8 @@ TEST(Watchdog, RenewsTheOldestLeasesFirstAndDoublesItsRateAfterReconnect) {
     round_trip_of[sent.token] = (sent.when - renewals[0].when) / 200ms;
     ++counts[round_trip_of[sent.token]];
   }
-  EXPECT_EQ(counts, (std::map<std::int64_t, int>{{0, 64}, {1, 128}, {2, 256}, {3, 512}}));
+  // The first renewals are sent at the break, and so also wait for the new connection.
+  EXPECT_EQ(counts, (std::map<std::int64_t, int>{{0, 64}, {2, 128}, {3, 256}, {4, 512}}));
 
   std::vector<std::int64_t> by_age;
   for (const SeenEvent& grant : fixture.a.all(Kind::acquired))

@@ -102,9 +102,15 @@ bool check_fleet(const std::string& name, bool mutated) {
       {"no-waiter-starves", random::check_no_waiter_starves},
       {"master-found", random::check_master_is_found},
       {"replaced-master", random::check_replaced_master_is_avoided},
+      {"split", random::check_split_has_one_side},
+      {"maintenance", random::check_maintenance_keeps_locks},
+      {"reprieve", random::check_unreplicated_lease_ends_in_time},
+      {"released", random::check_released_key_stays_away},
+      {"restart", random::check_restart_is_waited_out},
+      {"waiters", random::check_waiters_give_up_in_time},
       {"hand-over", random::check_hand_over}};
-  const std::map<std::string, std::uint64_t> long_runs = {{"contention", 2},
-                                                          {"no-waiter-starves", 8}};
+  const std::map<std::string, std::uint64_t> long_runs = {
+      {"contention", 2}, {"no-waiter-starves", 8}, {"split", 16}, {"maintenance", 20}};
   const std::uint64_t seeds = long_runs.contains(name) ? long_runs.at(name) : kSeeds;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     const std::string error = checks.at(name)(seed);

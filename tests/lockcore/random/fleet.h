@@ -44,4 +44,25 @@ std::string check_connections_stay_bounded(std::uint64_t seed);
 std::string check_master_is_found(std::uint64_t seed);
 std::string check_replaced_master_is_avoided(std::uint64_t seed);
 
+// The rest have clients without options, and a master with replicas.
+
+// The network splits, in each of the 32 ways for 32 consecutive seeds. No acquire or renewal may
+// succeed on both sides, and no key may have two holders.
+std::string check_split_has_one_side(std::uint64_t seed);
+// A planned failover, a rolling restart, a restart with all data, a stuck failover or a silent
+// replica must cost none of up to 400 leases, and must not stop new locks for long.
+std::string check_maintenance_keeps_locks(std::uint64_t seed);
+// Replication stalls while a lease lives on its reprieves. The master then dies, is cut off with
+// the holder, or is replaced on request. The lease must end before a rival gets the lock.
+std::string check_unreplicated_lease_ends_in_time(std::uint64_t seed);
+// Processes exit just after their releases, during a planned failover or while replication stalls
+// before a crash. No key whose release gave `released` may be on the next master.
+std::string check_released_key_stays_away(std::uint64_t seed);
+// The master restarts without its data, and a new client starts. That must wait for the lost lease,
+// whose holder must notice at once unless it is cut off. A first start must cost no wait.
+std::string check_restart_is_waited_out(std::uint64_t seed);
+// Several processes want a free lock while the only replica hangs. Each must end its call after
+// unavailable_timeout, and name the replica.
+std::string check_waiters_give_up_in_time(std::uint64_t seed);
+
 }  // namespace holdfast::random

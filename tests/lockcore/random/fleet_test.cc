@@ -44,6 +44,42 @@ TEST(FleetRuns, ClientNeverReturnsToAReplacedMaster) {
   }
 }
 
+TEST(FleetRuns, OnlyOneSideOfASplitGetsLocks) {
+  for (std::uint64_t seed = 1; seed <= 64; ++seed) {
+    EXPECT_EQ(check_split_has_one_side(seed), "") << seed;
+  }
+}
+
+TEST(FleetRuns, MaintenanceCostsNoLeaseAndOnlyAShortPause) {
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    EXPECT_EQ(check_maintenance_keeps_locks(seed), "") << seed;
+  }
+}
+
+TEST(FleetRuns, LeaseThatNoReplicaHasEndsBeforeAFailover) {
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+    EXPECT_EQ(check_unreplicated_lease_ends_in_time(seed), "") << seed;
+  }
+}
+
+TEST(FleetRuns, ReleasedKeyDoesNotComeBackAfterAFailover) {
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    EXPECT_EQ(check_released_key_stays_away(seed), "") << seed;
+  }
+}
+
+TEST(FleetRuns, NewClientWaitsOutAProvenRestart) {
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+    EXPECT_EQ(check_restart_is_waited_out(seed), "") << seed;
+  }
+}
+
+TEST(FleetRuns, WaitersForAHungReplicaGiveUpInTime) {
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    EXPECT_EQ(check_waiters_give_up_in_time(seed), "") << seed;
+  }
+}
+
 TEST(FleetRuns, TicketThatArrivesTwiceGivesOneHolder) {
   for (std::uint64_t seed = 1; seed <= 500; ++seed) EXPECT_EQ(check_hand_over(seed), "") << seed;
 }

@@ -94,7 +94,7 @@ class SentinelRun {
     split({outdated, old}, /*is_cut=*/true);
     wait_for_failover();
     expect_service(kOldClient, "beside an outdated Sentinel");
-    start_client(++last_client_, sentinels_);
+    start_client(++last_client_, std::span(sentinels_).first(random_.below(2) == 0 ? 1 : 3));
     expect_service(last_client_, "as a new client beside an outdated Sentinel");
     fleet_.world.process(last_client_).crash();
 

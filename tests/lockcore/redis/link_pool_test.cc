@@ -131,7 +131,7 @@ TEST(LinkPool, DoesNotReuseConnectionWithPendingReply) {
   EXPECT_EQ(opened, 2);
 }
 
-TEST(LinkPool, ConcurrentLocksUseSeparateConnections) {
+TEST(LinkPool, HeldLocksNeedNoConnectionEach) {
   LockFixture fixture(1, 1);
   int opened = 0;
   fixture.world.process(kA).start([&](Env& env) {
@@ -153,7 +153,7 @@ TEST(LinkPool, ConcurrentLocksUseSeparateConnections) {
     }(env, fixture, opened);
   });
   fixture.run();
-  EXPECT_EQ(opened, 2);
+  EXPECT_EQ(opened, 1);
 }
 
 class Pool : public testing::Test {
