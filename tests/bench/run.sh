@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Usage: run.sh [kernel] [locks] [contention] [scaling] [sweep] [drivers] [search] [pull-requests]
+# Usage: run.sh [kernel] [locks] [contention] [events] [scaling] [sweep] [drivers] [search] [pull-requests]
 # Installs missing packages, then builds and runs the named benchmarks (default: all).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 source scenarios/package/packages.sh
 PATH=$PWD/tests/support/system_python:$PATH
 parts=("$@")
-if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks contention scaling sweep drivers search pull-requests); fi
+if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks contention events scaling sweep drivers search pull-requests); fi
 for part in "${parts[@]}"; do
   case "$part" in
-    kernel | locks | contention | scaling | sweep | drivers | search | pull-requests) ;;
-    *) echo "usage: tests/bench/run.sh [kernel] [locks] [contention] [scaling] [sweep] [drivers] [search] [pull-requests]" >&2; exit 2 ;;
+    kernel | locks | contention | events | scaling | sweep | drivers | search | pull-requests) ;;
+    *) echo "usage: tests/bench/run.sh [kernel] [locks] [contention] [events] [scaling] [sweep] [drivers] [search] [pull-requests]" >&2; exit 2 ;;
   esac
 done
 
@@ -39,6 +39,11 @@ for part in "${parts[@]}"; do
       quietly cmake --build build/release --target holdfast_contention_worker
       PYTHONPATH=build/contention python3 tests/bench/contention/run.py \
         build/release/tests/bench/holdfast_contention_worker || status=1
+      ;;
+    events)
+      bash scenarios/drivers/install.sh python java
+      quietly cmake --build build/release --target holdfast
+      python3 tests/bench/routine_events.py build/release/holdfast || status=1
       ;;
     scaling)
       quietly cmake --build build/release --target holdfast
