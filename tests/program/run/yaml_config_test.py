@@ -153,6 +153,14 @@ def test_override_is_read_with_any_line_ending(end):
     assert has(EVICTS, lock_file(["compose.yaml#redis", "compose.override.yaml#redis"]))
 
 
+@pytest.mark.parametrize("service", [f"command:\N{NO-BREAK SPACE}{FLAG}", f"command:{FLAG}", f"- command: {FLAG}"])
+def test_override_whose_service_is_no_mapping_is_refused(service):
+    compose("command: --appendonly yes")
+    write("compose.override.yaml", f"services:\n  redis:\n    {service}")
+    assert "compose.override.yaml" in error()
+    assert "must be a mapping" in error(lock_file(["compose.yaml#redis", "compose.override.yaml#redis"]))
+
+
 def test_replica_must_be_one_in_the_lock_file():
     compose("command: redis-server --replicaof ${MASTER} 6379")
     assert 'add "replica_of" to n1' in error()

@@ -48,6 +48,10 @@ void ComposeService::add_layers(const std::string& path, const std::string& name
     const Value* const services = document.find("services");
     const Value* const service = services == nullptr ? nullptr : untagged(services->find(name));
     if (service == nullptr) continue;
+    if (service->type != Value::Type::object && service->type != Value::Type::null) {
+      return errors_.add(service->origin,
+                         "a service must be a mapping; put an ordinary space after each colon");
+    }
     if (++services_ > kMostComposeParts) {
       return errors_.add(origin, "a service has more than {} parts; remove a cycle of extends",
                          kMostComposeParts);

@@ -213,9 +213,11 @@ class ComposeProject {
         if (section->key != "services") {
           return service_.uses(section->key, one.key) && !one.value.members.empty();
         }
-        return !scripts_of(file, one).empty() ||
-               (one.key == name_ &&
-                !std::ranges::all_of(one.value.members, is_harmless_service_key));
+        const bool is_mapping =
+            one.value.type == Value::Type::object || one.value.type == Value::Type::null;
+        const bool is_harmless =
+            is_mapping && std::ranges::all_of(one.value.members, is_harmless_service_key);
+        return !scripts_of(file, one).empty() || (one.key == name_ && !is_harmless);
       };
       return section->key == "include" || std::ranges::any_of(section->value.members, matters);
     });
