@@ -44,6 +44,9 @@ def restart(name: str, at: int) -> Json:
 CLUSTER = {"cluster": {"node_timeout": "15s"},
            "servers": {f"n{i}": SAVES for i in (1, 2, 3)} | {f"r{i}": SAVES | {"replica_of": f"n{i}"} for i in (1, 2, 3)}}
 
+# A live run denies CONFIG to its clients, so the C++ lock cannot read appendfsync, and is told with durable_nodes.
+DURABLE = "clean restart, appendfsync always"
+
 # Each event has its servers, and its steps with their times from START. The other clients' locks are the writes of a failover.
 EVENTS: dict[str, tuple[Json, list[Json]]] = {
     "planned failover": (sentinel(2), [{"failover": "s1", "at": 0}]),
@@ -53,9 +56,8 @@ EVENTS: dict[str, tuple[Json, list[Json]]] = {
     "rolling restart of a Cluster": (CLUSTER, [
         *(restart(f"r{i}", 2 * i) for i in (1, 2, 3)), *({"failover": f"r{i}", "at": 14 + 3 * i} for i in (1, 2, 3)),
         *(restart(f"n{i}", 26 + 2 * i) for i in (1, 2, 3))]),
-    "clean restart, appendfsync always": ({"servers": {"n1": {"persistence": "aof_always"}}}, [restart("n1", 0)]),
-    "clean restart, snapshot and replicas": (sentinel(2), [restart("n1", 0)]),
-    "clean restart, snapshot": ({"servers": {"n1": SAVES}}, [restart("n1", 0)]),
+    DURABLE: ({"servers": {"n1": {"persistence": "aof_always"}}}, [restart("n1", 0)]),
+    "clean restart, snapshot": ({"servers": {"n1": {"persistence": "rdb"}}}, [restart("n1", 0)]),
     "only replica crashes": (sentinel(1), [{"crash": "r1", "at": 0}]),
     "only replica hangs": (sentinel(1), [{"pause": "r1", "at": 0}]),
 }
@@ -77,7 +79,8 @@ def measure(holdfast: Path, event: str, lock: str) -> Result:
     clients = {"probe": jobs("{b}free", "1ms", "100ms"),  # The tag {b} has a slot of n1.
                "long": {"count": 2, "steps": jobs("{b}long", "20s", "300ms", wait="1s")},
                "short": {"count": 2, "steps": jobs("{b}short", "200ms", "50ms", wait="1s")}}
-    events = run_live(holdfast, servers | {"lock": LOCKS[lock], "clients": clients, "until": f"{end}s",
+    settings = LOCKS[lock] | ({"durable_nodes": True} if (event, lock) == (DURABLE, "Holdfast") else {})
+    events = run_live(holdfast, servers | {"lock": settings, "clients": clients, "until": f"{end}s",
                                            "faults": [step | {"at": f"{START + step['at']}s"} for step in steps]})
 
     grants = [one["at"] for one in events if is_grant(one) and one["actor"] == "probe" and one["at"] > START - 1]

@@ -51,10 +51,9 @@ struct DeploymentOptions {
   std::optional<Duration> longest_ttl = {};
   // The most connections to one master for the writes that wait for a replica, at least 1. WAIT
   // blocks its connection, so each acquire gets its own while it runs. Further ones share them,
-  // with a warning. Renewals and releases open at most 16, or an eighth of this number if that is
-  // more. A connection confirms one write for each round trip to the replicas, so increase this if
-  // thousands of locks have distant replicas. The default is an eighth of a process's usual 1,024
-  // descriptors.
+  // with a warning. Renewals and releases open two, and more only if the renewals would otherwise
+  // be late. If the server reaches maxclients, the client goes on with the connections that it has.
+  // The default is an eighth of a process's usual 1,024 descriptors.
   int max_extra_connections = 128;
 
   // The safeguards. They use what INFO and the Sentinels reveal, so a proxy that hides the servers
@@ -64,7 +63,8 @@ struct DeploymentOptions {
   // If the master has a replica online, one must confirm each acquire and renewal with WAIT. A
   // replica is not awaited once it is known to be dead: when a majority of the Sentinels or the
   // Cluster regards it as down or, without those, when the master has not heard from it for 10 s.
-  // Neither is one that has been loading a full sync for 4 s. A crashed process is known at once.
+  // Neither is one that has been loading a full sync for 4 s. A crashed process is known after one
+  // WAIT in vain, which takes half a request timeout.
   //
   // With Sentinel, a renewal that no replica confirms still counts until the Sentinels' timers
   // allow a failover. LockGuard::unlock() and Lease::release() also wait for a replica.

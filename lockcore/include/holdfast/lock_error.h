@@ -12,7 +12,7 @@ namespace holdfast {
 enum class LockErrc {
   taken = 1,       // Another owner holds the lock, or another thread is acquiring this Lock.
   too_late,        // The lease was lost, or a delay left too little of it.
-  no_replica_ack,  // Fewer than LockOptions::replicas acknowledged the write in time.
+  no_replica_ack,  // Too few replicas acknowledged the write in time.
   unreachable,     // Too few nodes replied.
   refused,         // The nodes rejected the request (READONLY, LOADING, OOM, ...).
   cancelled,

@@ -167,6 +167,8 @@ bool is_access_denied(std::string_view text);
 
 // Returns true if the server rejects the connection itself (protected mode or maxclients).
 bool is_rejection(const Reply& reply);
+// Returns true if `error` quotes the rejection of a server that has reached maxclients.
+bool is_server_full(std::string_view error);
 
 // Returns true if `result` suggests that the server is no longer the master: READONLY, MASTERDOWN,
 // LOADING, UNBLOCKED, NOREPLICAS, or no reply to a command that was sent.

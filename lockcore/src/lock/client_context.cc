@@ -72,6 +72,12 @@ const std::shared_ptr<Subscriber>& ClientContext::subscriber(std::size_t node,
   return entry;
 }
 
+std::string ClientContext::master_name(std::size_t master) const {
+  if (!is_cluster()) return endpoints_[master].name;
+  const Endpoint& server = slots()->endpoint(static_cast<SlotMap::Server>(master));
+  return server.name == server.host ? server.name + ":" + std::to_string(server.port) : server.name;
+}
+
 std::string ClientContext::channel_in(const std::string& queue) {
   if (waiter_id_.empty()) waiter_id_ = AttemptToken(env_).text().substr(0, AttemptToken::kIdDigits);
   return queue + ":" + waiter_id_;

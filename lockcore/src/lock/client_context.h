@@ -101,10 +101,7 @@ class ClientContext {
   std::size_t master_of(std::size_t node, std::string_view key) const {
     return is_cluster() ? slots()->owner(key) : node;
   }
-  const std::string& master_name(std::size_t master) const {
-    return is_cluster() ? slots()->endpoint(static_cast<SlotMap::Server>(master)).name
-                        : endpoints_[master].name;
-  }
+  std::string master_name(std::size_t master) const;
   MasterFacts& facts(std::size_t master) { return facts_[master]; }
   Signal& identify_done() noexcept { return identify_done_; }
   FairnessBackoff& fairness() noexcept { return fairness_; }
@@ -114,7 +111,10 @@ class ClientContext {
   // Tells this client's waiters that it has released `key`. They need no message for that.
   void notify_waiters(const std::string& key);
   RenewalQueue& early_renewals() noexcept { return early_renewals_; }
-  RenewalQueue& renewals_with_wait() noexcept { return renewals_with_wait_; }
+  // Each master has its own queue, so that one that hangs does not hold up the others.
+  RenewalQueue& renewals_with_wait(std::size_t master) {
+    return renewals_with_wait_.try_emplace(master, LinkPool::kForHeldLocks).first->second;
+  }
 
   std::uint64_t next_acquisition_id() noexcept { return ++acquisitions_; }
 
@@ -159,7 +159,7 @@ class ClientContext {
   std::string waiter_id_;  // Drawn when the client first waits.
   WaitQueues wait_queues_;
   RenewalQueue early_renewals_;
-  RenewalQueue renewals_with_wait_{pool_.limit_for_held()};
+  std::map<std::size_t, RenewalQueue> renewals_with_wait_;
   std::set<std::string> warnings_;
   std::vector<LeaseEntry*> leases_;
   std::uint64_t acquisitions_ = 0;

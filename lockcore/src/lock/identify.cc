@@ -53,7 +53,7 @@ void warn_of_hidden_fields(ClientContext& context, const std::string& name,
 // Stores the replies to fact_queries() of the server `master`, and warns of what they show or hide.
 void record_facts(ClientContext& context, std::size_t master,
                   const std::vector<CallResult>& replies, Instant sent) {
-  const std::string& name = context.master_name(master);
+  const std::string name = context.master_name(master);
   const InfoSections info = sections_of(replies);
   context.facts(master).update(info, sent, context.env().now());
   context.warn(eviction_warning(name, info.memory));

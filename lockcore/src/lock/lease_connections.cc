@@ -19,20 +19,22 @@ LeaseConnections::~LeaseConnections() {
 
 void LeaseConnections::borrow(const LeaseConnections& leader) {
   if (!uses_wait_ || borrowed_) return;
-  HOLDFAST_CHECK(size() == 1 && (&leader == this || leader.borrowed_));
-  LinkPool& pool = context_.pool();
-  if (&leader == this && !pool.has_spare()) context_.warn_of_full_pool();
-  switch_to(&leader == this ? pool.take() : leader.link(0), /*is_borrowed=*/true);
+  HOLDFAST_CHECK(size() == 1);
+  if (&leader != this) return switch_to(leader.link(0), leader.borrowed_);
+  if (!context_.pool().has_spare()) context_.warn_of_full_pool();
+  if (auto link = context_.pool().take()) switch_to(std::move(link), /*is_borrowed=*/true);
 }
 
-void LeaseConnections::borrow() {
+void LeaseConnections::borrow(std::size_t most) {
   if (!uses_wait_ || borrowed_) return;
-  switch_to(context_.pool().take_for_held(), /*is_borrowed=*/true);
+  auto link = context_.pool().take(most);
+  if (link) switch_to(std::move(link), /*is_borrowed=*/true);
 }
 
 // The pool closes a connection that still owes a reply, so no release may be running on it.
 void LeaseConnections::use_shared() {
-  if (borrowed_ && !is_releasing()) switch_to(context_.shared_link(0), /*is_borrowed=*/false);
+  if (!borrowed_ || (is_releasing() && !link(0)->is_rejected)) return;
+  switch_to(context_.shared_link(0), /*is_borrowed=*/false);
 }
 
 void LeaseConnections::switch_to(std::shared_ptr<Link> link, bool is_borrowed) {

@@ -2,7 +2,8 @@
 // reply is outstanding, so that its release executes after its acquire and its renewals.
 //
 // Most leases use the client's shared connections. A lease that uses WAIT (always on a single node)
-// borrows one from the pool for each write, because WAIT blocks every command behind it.
+// borrows one from the pool for each write, because WAIT blocks every command behind it. It stays
+// on the shared one if the server accepts no other.
 #pragma once
 
 #include <cstddef>
@@ -26,8 +27,8 @@ class LeaseConnections {
   // Prepares an attempt. Leases that are acquired by one script use the connection of the first,
   // `leader`, which must have borrowed one first.
   void borrow(const LeaseConnections& leader);
-  // Prepares a renewal or a release. See LinkPool::take_for_held().
-  void borrow();
+  // Prepares a renewal or a release. It shares a connection if `most` are taken.
+  void borrow(std::size_t most);
   // Returns a borrowed connection, unless a release is running on it. The lease's other commands
   // must have their replies.
   void use_shared();

@@ -154,7 +154,7 @@ Task<DeletionResult> send_deletion(std::shared_ptr<LeaseState> lease, std::size_
   until = std::max(until, start + timeout);
   DeletionResult last;
   bool first_request = true;
-  const std::shared_ptr<Link> link = lease->link(node);
+  std::shared_ptr<Link> link = lease->link(node);
   for (;;) {
     const auto request = detail::make_pooled<ReleaseRequest>(link);
     // The connection is suspected of a stall halfway to this deadline.
@@ -173,6 +173,11 @@ Task<DeletionResult> send_deletion(std::shared_ptr<LeaseState> lease, std::size_
     }
 
     lease->set_release_error(lease->context->endpoints()[node].name + ": " + result.reply.text);
+    if (is_server_full(result.reply.text) && link != lease->context->shared_link(node)) {
+      lease->context->pool().on_rejected(*std::exchange(link, lease->context->shared_link(node)));
+      lease->connections().use_shared();
+      continue;
+    }
     if (result.status == ExecutionStatus::maybe_executed) first_request = false;
     // Longer retries must have a chance to be of use. Otherwise a Redlock node that refuses
     // everything would get those of all locks that were released within a TTL.
@@ -255,7 +260,10 @@ Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t nod
     if (!confirms) is_final = !is_in_failover;
     const Instant again = env.now() + std::max(kPause, (env.now() - start) / 16);
     has_met_failover |= is_in_failover;
-    if (is_final || !has_met_failover || again >= end_of_retries(*lease, start, until)) break;
+    const bool has_new_replica = confirms && wait.replicas < safeguards.replication().replicas;
+    if (is_final || !(has_met_failover || has_new_replica) ||
+        again >= end_of_retries(*lease, start, until))
+      break;
     co_await Sleep(env, again);
   }
   lease->connections().end_release();
@@ -429,7 +437,7 @@ Task<ReleaseOutcome> release(std::shared_ptr<LeaseState> lease) {
   if (Safeguards(*lease, Safeguards::Write::release).replication().replicas > 0) {
     lease->connections().start_using_wait();
   }
-  lease->connections().borrow();
+  lease->connections().borrow(LinkPool::kForHeldLocks);
   if (was_valid && lease->is_done()) {
     co_await send_receipts(lease);
   }

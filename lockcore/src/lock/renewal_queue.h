@@ -5,10 +5,12 @@
 // flight, and each prompt reply widens it by one. The rate thus doubles with every round trip until
 // the connection, the server or the client is saturated.
 //
-// A second queue, whose window never widens, limits the renewals that need a connection for WAIT.
+// A second queue limits the renewals that need a connection for WAIT. Its window widens only while
+// they would otherwise take too long.
 #pragma once
 
 #include <cstddef>
+#include <iterator>
 #include <map>
 
 #include <holdfast/time.h>
@@ -43,6 +45,11 @@ class RenewalQueue {
 
   bool is_idle() const noexcept { return in_flight_ == 0; }
   void widen() noexcept { ++window_; }
+  std::size_t window() const noexcept { return window_; }
+  // Returns how long the waiting renewals need if each takes `length`.
+  Duration backlog(Duration length) const noexcept {
+    return length * std::ssize(waiting_) / static_cast<std::ptrdiff_t>(window_);
+  }
 
  private:
   void admit();

@@ -6,6 +6,7 @@
 #include "lockcore/src/lock/identify.h"
 #include "lockcore/src/lock/release.h"
 #include "lockcore/src/lock/repair.h"
+#include "lockcore/src/lock/restart_evidence.h"
 
 namespace holdfast {
 
@@ -197,6 +198,10 @@ Task<Vote<NodeReply>> Round::request_vote(std::shared_ptr<Round> round, std::siz
     vote.value.text = "skipped because recent requests timed out";
     co_return vote;
   }
+  if (round->kind_ == Kind::attempt && must_reexamine_restart(*round->lease_)) {
+    co_await examine_start(*round->lease_, round->deadline());
+    if (!round->may_send()) co_return vote;
+  }
   if (std::optional<NodeReply> refusal = round->refuse_early(node)) {
     vote.value = *std::move(refusal);
     co_return vote;
@@ -217,6 +222,7 @@ Task<Vote<NodeReply>> Round::request_vote(std::shared_ptr<Round> round, std::siz
     lease.tokens().mark_written(node);
     for (const auto& other : round->batch_) other->tokens().mark_written(node);
   }
+  if (is_server_full(vote.value.text)) lease.context->pool().on_rejected(link);
   if (!lease.context->is_cluster()) {
     add_proxy_hint(lease.context->endpoints()[node], link, vote.value.text);
   }
@@ -383,7 +389,7 @@ NodeReply Round::parse(WriteResult written) {
   Reply& reply = written.result.reply;
   if (written.result.status != ExecutionStatus::answered) {
     answer.text = std::move(reply.text);
-    if (answer.text.find("max number of clients") != std::string::npos) {
+    if (is_server_full(answer.text)) {
       answer.text += "; raise maxclients, or lower max_extra_connections";
     } else if (is_access_denied(answer.text) && !written.result.is_from_discovery) {
       if (batch_.empty()) answer.text += required_access(*lease_);

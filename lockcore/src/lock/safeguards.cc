@@ -90,12 +90,16 @@ Replication Safeguards::replication() const {
   // A WAIT that is known to be in vain would only hold up the writes of the other leases.
   if (may_await_replica() && facts(0).replicas.responsive() == 0) {
     const bool has_reprieve = sentinels && sentinels->earliest_failover() > now;
-    if (write_ == Write::release || (write_ == Write::renewal && has_reprieve)) return {};
+    if (write_ == Write::renewal && has_reprieve) return {};
+    if (write_ == Write::release && facts(0).replicas.has_timed_out()) {
+      wait.timeout_ms = std::min(wait.timeout_ms, kLastReplicaMs);
+    }
   }
   if (known_replicas() <= wait.replicas || !can_all_replicas_confirm()) return wait;
 
-  const bool is_patient = write_ == Write::renewal || sentinels->lacks_majority();
-  if (is_patient || now >= facts(0).replica_is_slow_until || may_miss_next_master()) {
+  const bool is_failover = may_miss_next_master();
+  const bool is_patient = sentinels->lacks_majority() || (is_failover && write_ == Write::renewal);
+  if (is_patient || is_failover || now >= facts(0).replica_is_slow_until) {
     wait.preferred = known_replicas();
     wait.preferred_ms = std::min(wait.timeout_ms, is_patient ? wait.timeout_ms : kLastReplicaMs);
   }
@@ -110,9 +114,11 @@ std::string Safeguards::way_to_skip_replicas() const {
 }
 
 std::string Safeguards::describe_missing_replicas(int confirmed) const {
+  const ClientContext& context = *lease_.context;
+  const std::string master =
+      context.is_cluster() ? " of " + context.master_name(context.master_of(0, lease_.key)) : "";
   return std::to_string(confirmed) + " of " + std::to_string(std::max(1, configured().replicas)) +
-         " replicas confirmed within half of request_timeout; restore them, or " +
-         way_to_skip_replicas();
+         " replicas" + master + " confirmed in time; restore them, or " + way_to_skip_replicas();
 }
 
 // Before the write is sent, an old fact does not count, because only sending refreshes it.
@@ -133,12 +139,13 @@ std::optional<NodeReply> Safeguards::find_objection(std::size_t node, bool is_se
   // A take-over succeeds only if the key has survived.
   const Instant leases_end = master.restarted_at() + lease_.resolved.longest_lease;
   if (now >= leases_end || !waits_after_restart(deployment, lease_.node_count()) ||
-      lease_.is_taken_over() || (!is_sent && must_examine_start(lease_))) {
+      lease_.is_taken_over()) {
     return std::nullopt;
   }
   context.warn(context.master_name(context.master_of(node, lease_.key)) +
-               " has restarted, so no lock is granted until the leases that it may have lost are "
-               "over; if it loses no write, set durable_nodes = true");
+               " has restarted, so no lock is granted until it proves that it has lost no key, or "
+               "until the old leases are over; if it has appendfsync always and a lasting disk, "
+               "allow CONFIG GET or set durable_nodes = true");
   const auto left = std::chrono::ceil<std::chrono::seconds>(leases_end - now);
   NodeReply refusal =
       failure_of(kind, "has restarted, and a lease that it has lost may be valid for another " +

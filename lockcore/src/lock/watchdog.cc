@@ -31,13 +31,13 @@ void emit_renewed(const LeaseState& lease, Instant t2) {
 }
 
 // Asks the nodes whether they still have the key, without renewing it. That can end the lease.
-// Returns false if a node did not reply.
+// Returns true if a quorum has replied.
 Task<bool> verify_key(std::shared_ptr<LeaseState> lease) {
   Env& env = lease->env();
   const Command query = as_eval({&kHolderScript, {lease->key}});
   const LateReply ignore_late;
   const Replication no_wait;
-  bool is_complete = true;
+  std::size_t replies = 0;
   for (std::size_t node = 0; node < lease->node_count() && lease->check_valid(); ++node) {
     if (!lease->votes().has_confirmed(node)) continue;
     const std::shared_ptr<Link> link = lease->link(node);
@@ -50,14 +50,31 @@ Task<bool> verify_key(std::shared_ptr<LeaseState> lease) {
 
     const std::vector<Reply>& holder = written.result.reply.elements;
     if (!written.result.answered()) {
-      is_complete = false;
-    } else if (holder.empty() || holder[0].text != lease->tokens().at(node)) {
+      if (is_server_full(written.result.reply.text)) lease->context->pool().on_rejected(*link);
+      continue;
+    }
+    ++replies;
+    if (holder.empty() || holder[0].text != lease->tokens().at(node)) {
       const Instant before = lease->valid_until();
       lease->deny(node, !holder.empty(), lease->votes().round(), env.now());
       lease->emit_if_validity_moved(before, node, env.now());
     }
   }
-  co_return is_complete;
+  co_return replies >= lease->resolved.quorum;
+}
+
+// Waits until `turn` is admitted. The queue may hold slow renewals of leases with a longer TTL, so
+// a lease goes ahead of it in the last third of its own, and an extend() keeps its time limit.
+Task<void> await_turn(LeaseState& lease, const RenewalQueue::Ticket& turn, Instant give_up) {
+  const Instant start = lease.env().now();
+  while (!turn.is_admitted() && lease.check_valid()) {
+    Instant limit = std::min(lease.valid_until() - lease.resolved.renew_interval, give_up);
+    if (lease.extends().requested != lease.extends().completed) {
+      limit = std::min(limit, start + lease.resolved.request_timeout / 2);
+    }
+    if (lease.env().now() >= limit) break;
+    co_await Wait(lease.changed(), limit);
+  }
 }
 
 // Runs one renewal round and returns true if a quorum confirmed it. Stops waiting when the lease
@@ -65,22 +82,22 @@ Task<bool> verify_key(std::shared_ptr<LeaseState> lease) {
 Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up, bool is_in_doubt) {
   Env& env = lease->env();
   co_await HitFailpoint(env, Failpoint::before_renew);
+  ClientContext& context = *lease->context;
   LeaseConnections& connections = lease->connections();
+  RenewalQueue& queue = context.renewals_with_wait(context.master_of(0, lease->key));
   std::optional<RenewalQueue::Ticket> turn;
   if (Safeguards(*lease, Safeguards::Write::renewal).replication().replicas > 0) {
     connections.start_using_wait();
-    turn.emplace(lease->context->renewals_with_wait(), lease->valid_until(), lease->changed());
+    turn.emplace(queue, lease->valid_until(), lease->changed());
+    co_await await_turn(*lease, *turn, give_up);
   }
-  while (turn && !turn->is_admitted() && lease->check_valid() && env.now() < give_up) {
-    const Instant limit = std::min(lease->valid_until(), give_up);
-    co_await Wait(lease->changed(), limit);
-  }
-  if (!lease->check_valid() || (turn && !turn->is_admitted())) co_return false;
-  connections.borrow();
+  if (!lease->check_valid() || env.now() >= give_up) co_return false;
+  connections.borrow(turn && !turn->is_admitted() ? SIZE_MAX : queue.window());
 
   // A master that has restarted has no replica yet, so WAIT would hold back the news of a loss.
   if (turn && is_in_doubt) {
     const bool has_replied = co_await verify_key(lease);
+    if (lease->link(0)->is_rejected) connections.use_shared();
     if (!has_replied) co_return false;
   }
   const Instant sent = env.now();
@@ -96,7 +113,8 @@ Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up, bool is_in_
 
   const Instant t2 = env.now();
   if (!lease->check_valid(t2)) co_return false;  // The lease was lost or released meanwhile.
-  if (tally.reached() || lease->link(0)->is_idle()) connections.use_shared();
+  const Link& link = *lease->link(0);
+  if (tally.reached() || link.is_idle() || link.is_rejected) connections.use_shared();
   if (!tally.reached()) {
     LockEvent failed = lease->token_event(LockEvent::Kind::renewal_failed, t2);
     failed.renewal = true;
@@ -105,6 +123,11 @@ Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up, bool is_in_
     failed.text = reason;
     lease->emit(failed);
     co_return false;
+  }
+  // The queue may delay a renewal by as much as one retry does.
+  if (turn && queue.backlog(t2 - sent) > lease->resolved.renew_retry &&
+      std::cmp_less(queue.window(), lease->options.max_extra_connections)) {
+    queue.widen();
   }
   lease->mark_renewed(sent);
   emit_renewed(*lease, t2);

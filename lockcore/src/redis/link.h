@@ -41,6 +41,7 @@ class Link {
 
   const std::shared_ptr<RedisClient> client;
   int users = 0;                  // Number of leases using this link, if it came from a LinkPool.
+  bool is_rejected = false;       // See LinkPool::on_rejected().
   std::uint64_t identifying = 0;  // The connection generation with an identify() in flight, or 0.
   Instant identified_at{};        // When the last successful identify() was sent.
   std::uint64_t incarnation = 0;  // Servers::incarnation() at that time.

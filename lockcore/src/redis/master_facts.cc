@@ -20,6 +20,7 @@ void MasterFacts::update(const InfoSections& info, Instant sent, Instant now) {
   note_process(info.server, now);
   seen_at_ = std::max(seen_at_, sent);
   info_at_ = sent;
+  replication_id_ = info_field(info.replication, "master_replid").value_or("");
   replicas.update(info.replication, sent, now);
   eviction_ = eviction_warning("the server", info.memory);
 }
@@ -30,14 +31,16 @@ void MasterFacts::note_process(std::string_view server, Instant now) {
   const auto uptime = info_seconds(server, "uptime_in_seconds");
   const Instant started = uptime ? now - (*uptime - kUptimeError) : now;
   const bool is_first = seen_at_ == Instant::min();
-  const bool is_younger = run_id.empty() && uptime && started > start.at + 2 * kUptimeError;
-  if (!is_first && run_id == run_id_ && !is_younger) return;
+  const bool is_younger = run_id.empty() && uptime && started > started_ + 2 * kUptimeError;
+  const bool is_hidden = run_id.empty() && !uptime;
+  if (!is_first && (is_hidden || (run_id == run_id_ && !is_younger))) return;
 
   earlier_restart_ = restarted_at();
   run_id_ = run_id;
+  started_ = started;
+  start = {.predecessor = {seen_at_, replication_id_, replicas.listed()}};
   replicas = {};
   replica_is_slow_until = {};
-  start = {};
   if (is_first && !uptime) return;
   start.at = std::min(started, now);
   // A server that was already running beside the previous one is a promoted replica.

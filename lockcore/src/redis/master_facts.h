@@ -18,11 +18,19 @@ struct InfoSections {
 
 // The start of the master's process.
 struct MasterStart {
-  Instant at = Instant::min();  // The latest time at which it can have been.
-  bool is_restart = false;      // Another master has run before it.
+  // The latest time at which it can have been. Replicas that vouch for the master move this back to
+  // their own start.
+  Instant at = Instant::min();
+  // What the client has known of the master before it, if anything.
+  struct Predecessor {
+    Instant seen_at = Instant::min();  // It was still running then.
+    std::string replication_id = {};
+    int replicas = 0;
+  } predecessor = {};
+  bool is_restart = false;   // Another master has run before it.
   bool is_harmless = false;  // It has the keys of that one, as far as replication passes them on.
   Instant examined_at = Instant::min();  // When the client last looked for evidence of either.
-  bool has_asked_replicas = false;
+  bool has_asked_replicas = false, has_asked_config = false;
 };
 
 class MasterFacts {
@@ -50,8 +58,10 @@ class MasterFacts {
   void note_process(std::string_view server, Instant now);
 
   std::string run_id_;
+  std::string replication_id_;
   std::string eviction_;
   Instant seen_at_ = Instant::min();  // The current process was running after this time.
+  Instant started_ = Instant::min();
   Instant info_at_ = Instant::min();
   Instant earlier_restart_ = Instant::min();  // restarted_at() of the previous process.
 };

@@ -68,6 +68,10 @@ bool is_rejection(const Reply& reply) {
          (reply.text.starts_with("DENIED ") || reply.text.starts_with("ERR max number of clients"));
 }
 
+bool is_server_full(std::string_view error) {
+  return error.find("ERR max number of clients") != std::string_view::npos;
+}
+
 bool suggests_failover(const CallResult& result) {
   if (result.answered()) return false;
   const std::string_view text = result.reply.text;

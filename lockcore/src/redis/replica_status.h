@@ -35,12 +35,16 @@ class ReplicaStatus {
   void update(std::string_view replication, Instant sent, Instant now);
   void update(const Reply& role, Instant sent);
   // Records that this many replicas have just confirmed a write.
-  void on_confirmed(int count) noexcept { responsive_ = std::max(responsive_, count); }
+  void on_confirmed(int count) noexcept {
+    responsive_ = std::max(responsive_, count);
+    has_timed_out_ = false;
+  }
   // Records that WAIT has timed out. The next update then counts only the replicas that lack
   // nothing.
   void on_timeout() noexcept {
     awaited_offset_ = INT64_MAX;
     awaited_since_ = Instant::min();
+    has_timed_out_ = true;
   }
 
   State state() const noexcept { return state_; }
@@ -48,6 +52,8 @@ class ReplicaStatus {
   int listed() const noexcept { return listed_; }
   // Returns how many are online, and have not been found to lag by kStalledAfter.
   int responsive() const noexcept { return responsive_; }
+  // Returns true if no replica has confirmed a write since a WAIT timed out.
+  bool has_timed_out() const noexcept { return has_timed_out_; }
   // Returns true if ROLE cannot keep the state current.
   bool needs_info() const noexcept { return state_ == State::silent || loading_since_; }
 
@@ -60,6 +66,7 @@ class ReplicaStatus {
 
   State state_ = State::none;
   int listed_ = 0, responsive_ = 0;
+  bool has_timed_out_ = false;
   std::int64_t awaited_offset_ = 0;  // The master's offset at `awaited_since_`.
   Instant awaited_since_{};
   std::optional<Instant> loading_since_;  // Each replica that could confirm has seemed to load.

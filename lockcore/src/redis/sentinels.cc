@@ -43,7 +43,9 @@ struct Sentinels::Sentinel final : PushListener {
   void connected() override {
     pubsub->send_pubsub({"SUBSCRIBE", kSwitchChannel});
     pubsub->send_pubsub({"SUBSCRIBE", kNewSentinelChannel});
-    if (group.policy_.watches_failovers) pubsub->send_pubsub({"SUBSCRIBE", kFailoverChannel});
+    if (group.policy_.watches_failovers || group.policy_.watches_replicas) {
+      pubsub->send_pubsub({"SUBSCRIBE", kFailoverChannel});
+    }
   }
   bool disconnected() override { return !group.followers_.empty(); }
   void pushed(const Reply& message) override { group.on_message(*this, message); }
@@ -203,8 +205,10 @@ Task<void> Sentinels::ask_in_background(std::shared_ptr<Sentinels> self, Duratio
 // "master NAME HOST PORT". Their addresses are ignored.
 void Sentinels::on_message(Sentinel& from, const Reply& message) {
   if (message.is_error() && is_access_denied(message.text)) {
+    may_miss_failover_ = true;
+    revoke_earliest_failover();
     return warn("Sentinel " + from.name() +
-                " denies a subscription, so the client hears of a failover up to a second late; "
+                " denies a subscription, so the client hears of a failover only when it asks; "
                 "allow SUBSCRIBE on +switch-master, +sentinel and +try-failover");
   }
   if (message.elements.size() < 3 || message.elements[0].text != "message") return;
@@ -402,7 +406,7 @@ void Sentinels::count_majority(const Survey& survey) {
   // A minority may have forgotten a replica that the others can still promote.
   const bool is_final = naming >= majority && survey.pending == 0;
   known_replicas_ = is_final ? replicas : std::max(known_replicas_, replicas);
-  if (!is_failing_over(kEpochSpreadsWithin)) {
+  if (!may_miss_failover_ && !is_failing_over(kEpochSpreadsWithin)) {
     const Instant proven = survey.reports.earliest_failover(known_->master);
     earliest_failover_ = std::max(earliest_failover_, proven);
   }
@@ -523,7 +527,8 @@ bool Sentinels::knew_earlier_master(std::string_view run_id, Instant started) co
   return std::ranges::any_of(all_, [&](const auto& one) {
     const std::optional<SentinelReport>& report = one->latest;
     if (!report || !known_ || !report->agrees_with(*known_)) return false;
-    const bool knows_other_id = !report->master_run_id.empty() && report->master_run_id != run_id;
+    const std::string& known_id = report->master_run_id;
+    const bool knows_other_id = !known_id.empty() && !run_id.empty() && known_id != run_id;
     return knows_other_id || report->has_replica_since < started;
   });
 }

@@ -98,6 +98,7 @@ class Sentinels : public std::enable_shared_from_this<Sentinels> {
   // Returns true if a member has reported within `max_age` that it is replacing the master.
   bool is_failing_over(Duration max_age) const;
   // Returns the time before which the Sentinels cannot begin a failover unless they are told to.
+  // Returns Instant::min() if the client would not hear of that.
   Instant earliest_failover() const noexcept { return earliest_failover_; }
   // Returns how many replicas the Sentinels know, including those that are down.
   int known_replicas() const noexcept { return known_replicas_; }
@@ -156,6 +157,7 @@ class Sentinels : public std::enable_shared_from_this<Sentinels> {
   Instant known_at_{};                   // When that was asked for.
   bool is_master_gone_ = false;          // It has failed its latest ROLE check.
   bool are_replicas_down_ = false, lacks_majority_ = false;
+  bool may_miss_failover_ = false;  // A Sentinel denies the messages that announce one.
   int known_replicas_ = 0;
   std::uint64_t moves_ = 0;
   Instant earliest_failover_ = Instant::min();

@@ -7,6 +7,7 @@
 #include <deque>
 #include <filesystem>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include <holdfast/lock.h>
@@ -122,6 +123,21 @@ TEST(RealSafeguards, RestartCostsNoWaitOnlyIfTheAppendOnlyFileHasSurvived) {
   }
 }
 
+TEST(RealSafeguards, ReplicaThatContinuesEndsTheWaitAfterARestart) {
+  WatchedMaster servers(1, 0);
+  std::this_thread::sleep_for(
+      3s);  // An uptime in whole seconds must show that the replica is older.
+  Client client({.nodes = {servers.master.address()}});
+  Lock lock(client, "job", {.ttl = 1h});
+  ASSERT_TRUE(lock.try_lock_for(20s));
+  ASSERT_EQ(LockGuard(lock, std::adopt_lock).unlock().outcome, ReleaseOutcome::released);
+
+  query(servers.master, {"SHUTDOWN", "SAVE"});
+  servers.master.kill_hard();
+  servers.master.start();
+  EXPECT_TRUE(lock.try_lock_for(20s));
+}
+
 TEST(RealSafeguards, NewClientWarnsOfAServerThatIsYoungerThanItsTtl) {
   const LiveServer redis;
   Client client({.nodes = {redis.address()}});
@@ -160,6 +176,31 @@ TEST(RealSafeguards, ThousandLocksNeedFewConnections) {
   EXPECT_TRUE(becomes_true([&] { return number("commandstats", "cmdstat_wait:calls=") >= 1000; }));
   EXPECT_TRUE(std::ranges::all_of(guards, &LockGuard::held));
   EXPECT_EQ(number("stats", "rejected_connections:"), 0);
+}
+
+TEST(RealSafeguards, FullServerCostsNoLease) {
+  const WatchedMaster servers(1, 0);
+  const ClientOptions options{.nodes = {servers.master.address()}, .deployment = kNewServers};
+  Client client(options);
+  std::vector<LockGuard> guards;
+  for (int i = 0; i < 100; ++i) {
+    Lock lock(client, "job/" + std::to_string(i), {.ttl = 5min, .request_timeout = 5s});
+    guards.emplace_back(lock);
+  }
+
+  query(servers.master, {"CONFIG", "SET", "maxclients", "1"});
+  std::vector<std::jthread> threads;
+  for (int first = 0; first < 10; ++first) {
+    threads.emplace_back([&, first] {
+      Lock own(client, "own/" + std::to_string(first), relaxed_options());
+      for (auto i = static_cast<std::size_t>(first); i < guards.size(); i += 10) {
+        EXPECT_TRUE(becomes_true([&] { return static_cast<bool>(guards[i].extend()); }));
+        EXPECT_TRUE(own.try_lock_for(20s));
+        own.unlock();
+        EXPECT_EQ(guards[i].unlock().outcome, ReleaseOutcome::released);
+      }
+    });
+  }
 }
 
 TEST(SentinelAcl, RoleComesFromInfoOrTheErrorNamesBoth) {

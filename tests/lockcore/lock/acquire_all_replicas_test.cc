@@ -97,7 +97,7 @@ TEST(AcquireAllReplicated, FailsAndCleansUpWithoutReplicaAck) {
   fixture.run(3s);
   EXPECT_EQ(set.result.outcome, AcquireOutcome::no_replica_ack);
   EXPECT_EQ(set.result.text,
-            "n1: 0 of 1 replicas confirmed within half of request_timeout; restore them, or lower "
+            "n1: 0 of 1 replicas confirmed in time; restore them, or lower "
             "the option `replicas`");
   EXPECT_LE(set.acquired_at, 500ms);
   EXPECT_FALSE(has_key(fixture, kN1, fixture.a));

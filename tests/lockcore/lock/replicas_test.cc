@@ -47,7 +47,7 @@ TEST(Replicas, TooFewAcksFailAndAreReported) {
   EXPECT_EQ(fixture.a.use().outcome(), AcquireOutcome::no_replica_ack);
   EXPECT_EQ(fixture.a.use().acquired->replicas_acknowledged, 1);
   EXPECT_EQ(fixture.a.use().acquired->text,
-            "n1: 1 of 2 replicas confirmed within half of request_timeout; restore them, or lower "
+            "n1: 1 of 2 replicas confirmed in time; restore them, or lower "
             "the option `replicas`");
 
   LockFixture enough(1, 2);

@@ -380,6 +380,25 @@ TEST(WaitAfterRestart, EndsOnlyIfTheServerHasEveryWrite) {
   }
 }
 
+// Both would otherwise look as if the new master had all that its replicas had confirmed.
+TEST(WaitAfterRestart, ReplicaThatHasLostItsKeysTooVouchesForNothing) {
+  for (const bool is_promoted : {false, true}) {
+    LockFixture fixture(1, 1, 1, is_promoted ? 3 : 0);
+    const auto persistence = is_promoted ? sim::Persistence::none : sim::Persistence::rdb;
+    fixture.start_client(fixture.a, twice_by_default(22s));
+    fixture.at(3s, [&] {
+      for (const history::NodeId node : {kN1, kN2}) fixture.world.server(node).administer({"SAVE"});
+      for (const history::NodeId node : {kN2, kN1}) fixture.world.server(node).restart(persistence);
+    });
+    fixture.at(15s, [&] {
+      if (is_promoted) fixture.world.server(3).administer({"SENTINEL", "FAILOVER", "n1"});
+    });
+    fixture.run(30s);
+    EXPECT_EQ(fixture.world.server(kN2).is_master(), is_promoted);
+    EXPECT_THAT(fixture.a.use(1).acquired->text, HasSubstr("has restarted")) << is_promoted;
+  }
+}
+
 Task<void> lock_after_an_hourly_one(Env& env, LockFixture& fixture, Duration& granted) {
   AsyncClient locks(env, fixture.endpoints(), fixture.a);
   const LockOptions hourly{.ttl = 1h}, brief{.ttl = 5s};
@@ -409,6 +428,7 @@ TEST(WaitAfterRestart, EitherTheUptimeOrTheRunIdRevealsARestart) {
         {"uptime_in_seconds:0", "uptime_in_seconds:9", false},
         {"run_id:a", "run_id:b", true},
         {"run_id:0", "run_id:0", false},
+        {"run_id:a", "", false},
         {"", "", false}}) {
     MasterFacts facts;
     facts.update({before, "", ""}, Instant() + 1h, Instant() + 1h);

@@ -50,7 +50,7 @@ std::string check_replaced_master_is_avoided(std::uint64_t seed);
 // succeed on both sides, and no key may have two holders.
 std::string check_split_has_one_side(std::uint64_t seed);
 // A planned failover, a rolling restart, a restart with all data, a stuck failover or a silent
-// replica must cost none of up to 400 leases, and must not stop new locks for long.
+// replica must cost none of up to 200 leases, and must not stop new locks for long.
 std::string check_maintenance_keeps_locks(std::uint64_t seed);
 // Replication stalls while a lease lives on its reprieves. The master then dies, is cut off with
 // the holder, or is replaced on request. The lease must end before a rival gets the lock.

@@ -248,7 +248,8 @@ std::string check_maintenance_keeps_locks(std::uint64_t seed) {
                                                           : sim::Persistence::none,
              .can_promote = kind != begin_stuck_failover},
             random, seed);
-  site.start(1, {.key = "held", .options = {.wait = 10s}, .work = 1h}, one_of(random, {1, 400}));
+  const LockOptions held{.ttl = 1s * one_of(random, {5, 30}), .wait = 10s};
+  site.start(1, {.key = "held", .options = held, .work = 1h}, one_of(random, {1, 200}));
   site.start(2, {"probe", {.wait = 0s}});
   site.wait(3s + random_time(random, 10s));
 
