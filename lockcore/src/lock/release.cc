@@ -261,9 +261,8 @@ Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t nod
     const Instant again = env.now() + std::max(kPause, (env.now() - start) / 16);
     has_met_failover |= is_in_failover;
     const bool has_new_replica = confirms && wait.replicas < safeguards.replication().replicas;
-    if (is_final || !(has_met_failover || has_new_replica) ||
-        again >= end_of_retries(*lease, start, until))
-      break;
+    const bool is_worth_repeating = !is_final && (has_met_failover || has_new_replica);
+    if (!is_worth_repeating || again >= end_of_retries(*lease, start, until)) break;
     co_await Sleep(env, again);
   }
   lease->connections().end_release();

@@ -30,6 +30,13 @@ void emit_renewed(const LeaseState& lease, Instant t2) {
   lease.emit(renewed);
 }
 
+void emit_renewal_failed(const LeaseState& lease, Instant now, std::string_view reason) {
+  LockEvent failed = lease.token_event(LockEvent::Kind::renewal_failed, now);
+  failed.renewal = true;
+  failed.text = reason;
+  lease.emit(failed);
+}
+
 // Asks the nodes whether they still have the key, without renewing it. That can end the lease.
 // Returns true if a quorum has replied.
 Task<bool> verify_key(std::shared_ptr<LeaseState> lease) {
@@ -98,7 +105,10 @@ Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up, bool is_in_
   if (turn && is_in_doubt) {
     const bool has_replied = co_await verify_key(lease);
     if (lease->link(0)->is_rejected) connections.use_shared();
-    if (!has_replied) co_return false;
+    if (!has_replied && lease->check_valid()) {
+      emit_renewal_failed(*lease, env.now(), "the master has not replied since a connection broke");
+      co_return false;
+    }
   }
   const Instant sent = env.now();
   if (!lease->check_valid(sent)) co_return false;
@@ -116,12 +126,9 @@ Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up, bool is_in_
   const Link& link = *lease->link(0);
   if (tally.reached() || link.is_idle() || link.is_rejected) connections.use_shared();
   if (!tally.reached()) {
-    LockEvent failed = lease->token_event(LockEvent::Kind::renewal_failed, t2);
-    failed.renewal = true;
     std::string reason(failure_reason(tally));
     if (t2 >= round->deadline()) reason += describe_timeout(lease->resolved.request_timeout);
-    failed.text = reason;
-    lease->emit(failed);
+    emit_renewal_failed(*lease, t2, reason);
     co_return false;
   }
   // The queue may delay a renewal by as much as one retry does.

@@ -129,9 +129,8 @@ void persistence_section(Execution& run, InfoText& info) {
   info.line("aof_last_bgrewrite_status", "ok");
   info.line("aof_last_write_status", "ok");
   // The size of a snapshot is not simulated.
-  if (aof)
-    info.line("aof_base_size",
-              disk.aof_origin() == Disk::AofOrigin::created ? 0 : kEmptySnapshotBytes);
+  const bool is_new = disk.aof_origin() == Disk::AofOrigin::created;
+  if (aof) info.line("aof_base_size", is_new ? 0 : kEmptySnapshotBytes);
 }
 
 void stats_section(Execution& run, InfoText& info) {

@@ -52,7 +52,8 @@ def sides_that_succeed(events):
     for event in events:
         if event["kind"] in ("attempt_sent", "renewal_sent"):
             sent[event["actor"]] = event["at"]
-        elif (is_grant(event) or event["kind"] == "renewed") and sent[event["actor"]] > begin + TAKES_EFFECT and event["at"] < end:
+        has_succeeded = is_grant(event) or event["kind"] == "renewed"
+        if has_succeeded and sent[event["actor"]] > begin + TAKES_EFFECT and event["at"] < end:
             sides.add(event["actor"].split("-")[0])
     return sides
 

@@ -12,7 +12,7 @@ ACQUIRED = 0  # The field "a" of acquire_returned. A history omits a field that 
 
 def default_lock():
     """Returns the settings with which the built-in lock is the C++ library without options."""
-    return json.loads(re.sub(r"(?m)^//.*", "", DEFAULTS.read_text()))["lock"]
+    return json.loads(re.sub(r"//.*", "", DEFAULTS.read_text()))["lock"]
 
 
 def jobs(key, work, rest, wait="0s"):
