@@ -157,7 +157,7 @@ Task<bool> examine_start(LeaseState& lease, Instant deadline) {
   const std::shared_ptr<RedisClient> client = connection_to_master(*lease.link(0), master);
   std::vector<Command> queries = info_queries({"server", "replication", "stats", "persistence"});
   const auto info = co_await read_fields(*client, std::move(queries), deadline);
-  if (!info || info_field(*info, "run_id").value_or("") != run_id) co_return false;
+  if (!info || info_field(*info, "run_id").value_or(run_id) != run_id) co_return false;
   const MasterStart found = co_await weigh(context, *client, *info, facts.start, deadline);
   if (facts.run_id() != run_id) co_return false;
 

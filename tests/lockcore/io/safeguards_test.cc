@@ -145,6 +145,18 @@ TEST(RealSafeguards, NewClientWarnsOfAServerThatIsYoungerThanItsTtl) {
   EXPECT_THAT(client.warnings(), ElementsAre(HasSubstr("has been up for less than the TTL")));
 }
 
+TEST(RealSafeguards, DenialOfInfoToARunningClientStopsNoLock) {
+  const WatchedMaster servers(1, 0);
+  Client client({.nodes = {servers.master.address()}});
+  Lock lock(client, "job", {.ttl = 1h});
+  ASSERT_TRUE(lock.try_lock_for(20s));
+  lock.unlock();
+
+  query(servers.master, {"ACL", "SETUSER", "default", "-info"});
+  std::this_thread::sleep_for(300ms);  // The client then looks at the young master again.
+  EXPECT_TRUE(lock.try_lock_for(20s));
+}
+
 TEST(RealSafeguards, WhatIsLeftOfInfoIsUsed) {
   const LiveServer redis({"--maxmemory", "100mb", "--maxmemory-policy", "volatile-lru"});
   query(redis, {"ACL", "SETUSER", "default", "-info", "+info|memory"});
