@@ -105,13 +105,24 @@ void try_rejected_release(FormMeter& meter, Experiment experiment) {
   }
 }
 
-// A renewal that has timed out is sent again, at a time that only the lock knows, and TCP may be
-// slow to repeat that packet too. These percents cover one doubling of its timer in equal ratios.
-void try_slow_retries(FormMeter& meter, Experiment experiment) {
-  if ((experiment.onset.phase & kWhileKeyIsOld) == 0 || !experiment.variant->drops_packets) return;
-  for (const int percent : {52, 62, 74, 88}) {
+// Repeats the experiment at the tolerance, if a client's timeout makes its result a matter of luck.
+void try_lucky_seeds(FormMeter& meter, Experiment experiment) {
+  const FaultVariant& variant = *experiment.variant;
+  std::vector<std::uint64_t> seeds;
+  if ((experiment.onset.phase & kWhileKeyIsOld) != 0 && variant.drops_packets) {
+    // A renewal that has timed out is sent again, at a time that only the lock knows, and TCP may
+    // be slow to repeat that packet too. These percents cover one doubling of its timer in equal
+    // ratios.
+    for (const int percent : {52, 62, 74, 88}) {
+      seeds.push_back(seed_with_slow_tcp(meter.stage().timeout.value() * percent / 100));
+    }
+  } else if (experiment.onset.phase == kBeforeAcquire && meter.row().id == Row::network_delay) {
+    // The order in which late replies arrive can decide how many round trips an acquire needs.
+    for (std::uint64_t i = 1; i <= kSeedsOfRace; ++i) seeds.push_back(plan::kTrialSeed + i);
+  }
+  for (const std::uint64_t seed : seeds) {
     if (meter.record().has_one_holder() || meter.record().tolerance() == Duration()) return;
-    experiment.seed = seed_with_slow_tcp(meter.stage().timeout.value() * percent / 100);
+    experiment.seed = seed;
     meter.try_size(experiment, meter.record().tolerance());
   }
 }
@@ -299,7 +310,7 @@ void FormMeter::aim_at_return(const Experiment& experiment, const Observation& a
 void FormMeter::aim_at_tolerance(const Experiment& experiment) {
   const Phase phase = experiment.onset.phase;
   const Row row = row_.id;
-  if (stage_.timeout) try_slow_retries(*this, experiment);
+  if (stage_.timeout) try_lucky_seeds(*this, experiment);
   if (row == Row::long_work && phase == kGranted) try_longest_finished_job(*this, experiment);
   if (row == Row::server_clock && phase == kBeforeRenewal) try_rejected_renewal(*this, experiment);
 }
