@@ -241,7 +241,7 @@ std::string validate_ticket(const std::string& ticket, const std::string& key,
 Task<std::shared_ptr<Lease>> activate_lease(std::shared_ptr<LeaseState> lease, Instant called) {
   Env& env = lease->env();
   lease->activate();
-  lease->connections().use_shared();
+  lease->connections().rest();
   env.spawn(run_watchdog(lease), ThreadRole::watchdog);
   co_await HitFailpoint(env, Failpoint::acquired);
 

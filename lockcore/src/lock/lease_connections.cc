@@ -37,6 +37,11 @@ void LeaseConnections::use_shared() {
   switch_to(context_.shared_link(0), /*is_borrowed=*/false);
 }
 
+void LeaseConnections::rest() {
+  const bool is_alone = context_.lease_count() == 1 && link(0)->users == 1;
+  if (context_.has_safeguards() || !is_alone || link(0)->is_rejected) use_shared();
+}
+
 void LeaseConnections::switch_to(std::shared_ptr<Link> link, bool is_borrowed) {
   if (is_borrowed) ++link->users;
   std::shared_ptr<Link> previous = std::exchange(nodes_[0].link, std::move(link));

@@ -32,6 +32,10 @@ class LeaseConnections {
   // Returns a borrowed connection, unless a release is running on it. The lease's other commands
   // must have their replies.
   void use_shared();
+  // Calls use_shared() between the writes of a held lock. The only lease of a client without
+  // safeguards keeps its connection instead, because that is how it notices a reconnect.
+  void rest();
+  bool is_borrowed() const noexcept { return borrowed_; }
 
   std::size_t size() const noexcept { return nodes_.size(); }
   const std::shared_ptr<Link>& link(std::size_t node) const noexcept { return nodes_[node].link; }

@@ -133,7 +133,8 @@ bool LeaseState::consume_reconnects() noexcept {
 }
 
 bool LeaseState::consume_breaks() noexcept {
-  const bool watches = context->has_safeguards() || (connections_.uses_wait() && options.watchdog);
+  const bool is_resting = connections_.uses_wait() && !connections_.is_borrowed();
+  const bool watches = context->has_safeguards() || (is_resting && options.watchdog);
   return std::exchange(breaks_, context->breaks()) != context->breaks() && watches;
 }
 

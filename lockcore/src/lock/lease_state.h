@@ -109,7 +109,7 @@ class LeaseState {
   // Returns true once after a node that confirmed the key has reconnected.
   bool consume_reconnects() noexcept;
   // Returns true once after a connection of the client has broken. Without safeguards, that counts
-  // only for a renewed lease that uses WAIT, which has no connection of its own to watch.
+  // only for a renewed lease that uses WAIT and has no connection of its own to watch.
   bool consume_breaks() noexcept;
   // Returns true if a server that confirmed the key has since been restarted or replaced.
   bool server_changed() const noexcept;

@@ -93,8 +93,9 @@ Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up, bool is_in_
   LeaseConnections& connections = lease->connections();
   RenewalQueue& queue = context.renewals_with_wait(context.master_of(0, lease->key));
   std::optional<RenewalQueue::Ticket> turn;
-  if (Safeguards(*lease, Safeguards::Write::renewal).replication().replicas > 0) {
-    connections.start_using_wait();
+  const bool uses_wait = Safeguards(*lease, Safeguards::Write::renewal).replication().replicas > 0;
+  if (uses_wait) connections.start_using_wait();
+  if (uses_wait && context.lease_count() > LinkPool::kForHeldLocks) {
     turn.emplace(queue, lease->valid_until(), lease->changed());
     co_await await_turn(*lease, *turn, give_up);
   }
@@ -102,7 +103,7 @@ Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up, bool is_in_
   connections.borrow(turn && !turn->is_admitted() ? SIZE_MAX : queue.window());
 
   // A master that has restarted has no replica yet, so WAIT would hold back the news of a loss.
-  if (turn && is_in_doubt) {
+  if (uses_wait && is_in_doubt) {
     const bool has_replied = co_await verify_key(lease);
     if (lease->link(0)->is_rejected) connections.use_shared();
     if (!has_replied && lease->check_valid()) {
@@ -124,7 +125,7 @@ Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up, bool is_in_
   const Instant t2 = env.now();
   if (!lease->check_valid(t2)) co_return false;  // The lease was lost or released meanwhile.
   const Link& link = *lease->link(0);
-  if (tally.reached() || link.is_idle() || link.is_rejected) connections.use_shared();
+  if (tally.reached() || link.is_idle() || link.is_rejected) connections.rest();
   if (!tally.reached()) {
     std::string reason(failure_reason(tally));
     if (t2 >= round->deadline()) reason += describe_timeout(lease->resolved.request_timeout);

@@ -29,11 +29,11 @@ TAKEOVERS = {"promote", "failover"}
 
 # The scenarios that belong to no row, by reason.
 REASONS = {
-    "a server has a fault while a client is cut off from other servers": [
+    "a server has a fault while a client is cut off from some servers": [
         "redlock-amnesia", "redlock-clock-step", "redlock-clock-step-holds-four", "redlock-dead-and-frozen-node",
         "redlock-delayed-restart", "redlock-failover-holds-three", "redlock-longer-lease-elsewhere",
         "redlock-power-loss-everysec", "redlock-restart-aof-always", "redlock-restart-grace-period",
-        "redlock-uptime-rounds-up"],
+        "redlock-uptime-rounds-up", "restart-awaited"],
     "a failover, while a client is cut off from the Sentinels or from the new master": [
         "renewal-confirmed-by-replica", "renewal-not-replicated", "sentinel-message-lost", "sentinel-stale-address",
         "sentinel-zombie-master", "sentinel-zombie-refuses"],

@@ -64,10 +64,11 @@ def overlaps(events):
 
 @pytest.mark.parametrize("seed", range(int(os.environ.get("HOLDFAST_REPEAT", 1))))
 @pytest.mark.parametrize("kind", KINDS)
-def test_exactly_one_side_of_a_split_gets_locks(kind, seed):
+def test_only_one_side_of_a_split_gets_locks(kind, seed):
     events = run_split(*KINDS[kind], seed=f"{kind} {seed}")
     assert sum(map(is_grant, events)) > 10
-    assert len(sides_that_succeed(events)) == 1
+    # With two masters and no replica on one side, neither side has all slots, and the Cluster is down.
+    assert len(sides_that_succeed(events)) == (0 if kind == "cluster-n1-n2" else 1)
     assert overlaps(events) == []
 
 
